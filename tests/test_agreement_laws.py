@@ -55,7 +55,11 @@ def _cannot_run(item: Rollable, snapshot: Snapshot, setup: Setup) -> bool:
     report = why(snapshot, WhyQuestion(target, item.namespace), setup)
     diagnosis = report.workload and report.workload.diagnosis
     pending = [pod for pod in pods_of(snapshot, item) if pod.pending]
-    if pending and all(pod.runs_its_containers for pod in pending) and not report.workload.is_fault:
+    if (
+        pending
+        and all(pod.all_containers_running for pod in pending)
+        and not report.workload.is_fault
+    ):
         return False  # only their phase is wrong
     return report.finding and not (
         diagnosis and diagnosis.code in ("pods-missing", "refusal-ended")
@@ -99,7 +103,7 @@ def _silent_passes(item: Rollable, snapshot: Snapshot, setup: Setup, file: str) 
         if "not Ready now" in warning or "refused" in warning
     )
     has_no_pod = rollout.replicas == 0 and rollout.cause and rollout.cause in rollout.message
-    if not (rollout.outcome.stops or any(doubts) or has_no_pod):
+    if not (rollout.outcome.may_not_finish or any(doubts) or has_no_pod):
         yield "simulate-upgrade"
     cluster = "-f", file, "--complete", "--no-fixes"
     if _is_ok(tried(cluster, _restart_command(item))):

@@ -11,7 +11,7 @@ import pytest
 
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.base.record import replace
-from kschedx.model.api.cluster_autoscaler import STATUS_MAP
+from kschedx.model.api.cluster_autoscaler import STATUS_CONFIG_MAP
 from kschedx.model.api.core import ConfigMap
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
@@ -114,7 +114,7 @@ def test_answer_changes_without_a_limit_that_is_blamed(name):
     lifted = [snapshot.without_object(ResourceQuota, key) for key in quotas]
     blames_limit = "at its limit" in headline or "at its maximum size" in headline
     for status in snapshot.all(ConfigMap).values() if blames_limit else ():
-        if status.name == STATUS_MAP:
+        if status.name == STATUS_CONFIG_MAP:
             text = re.sub(r"maxSize: \d+", "maxSize: 9999", status.data["status"])
             raised = snapshot.with_objects([replace(status, data={"status": text})])
             lifted.append(replace(raised, has_what_if_changes=True))  # its events are outdated

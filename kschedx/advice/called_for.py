@@ -17,7 +17,7 @@ from kschedx.advice.edits.placement import AddToleration, DropNodeAffinity, Wide
 from kschedx.advice.edits.rollback import TakeBack
 from kschedx.advice.order import corrects_mistake
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.trials.culprit import takes_back
+from kschedx.advice.trials.culprit import takes_back_culprit
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.diagnosis.explain.history.change import ChangeCode
 from kschedx.model.api.node import Node, Taint
@@ -27,7 +27,7 @@ from kschedx.model.cluster.views import ClusterView
 _CORRECTIONS: Final = (RemedyKind.CORRECT_VALUE, RemedyKind.ADD_TOLERATION)
 
 
-def is_needless(candidate: Candidate, problem: ProblemFacts) -> bool:
+def is_needless_as_waiting_works(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether the candidate is unnecessary, because the problem ends by itself.
 
     That holds only for simulated candidates that do not repair the cause.
@@ -60,7 +60,7 @@ def ignores_correction(candidate: Candidate, problem: ProblemFacts) -> bool:
     node label.
     """
     is_costly = candidate.remedy_kind is RemedyKind.RELAX_RULE or AddNode.code in candidate.codes
-    if not is_costly or candidate.repairs_cause or takes_back(candidate, problem):
+    if not is_costly or candidate.repairs_cause or takes_back_culprit(candidate, problem):
         return False
     # Dropping an affinity accepts every value that widening it would.
     compared = problem.others if DropNodeAffinity.code in candidate.codes else [candidate]

@@ -18,7 +18,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.job import CronJob, Job
 from kschedx.model.cluster.operators import find_object
 from kschedx.model.cluster.ownership import pods_of, template_owner
-from kschedx.model.cluster.printed_commands import IF_FOUND, delete_command
+from kschedx.model.cluster.printed_commands import DELETE_IF_FOUND_OPTIONS, delete_command
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.unknown_fields import has_placeholder
 
@@ -51,7 +51,7 @@ class Candidate(FixFacts):
             steps=step.all_instructions,
             replayed=False,
             repairs_cause=step.removes_cause,
-            is_for_second_cause=step.follows,
+            is_for_second_cause=step.is_follow_up,
         )
 
 
@@ -79,14 +79,14 @@ def steps_for_edits(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> tu
         deletion = RecreatePods(stuck_pods).step(pod, cluster)
         if workload.replaces_pods and not workload.creates_pods_in_order:
             # The controller may have replaced a pod by the time that the command runs.
-            command = delete_command(stuck_pods, *IF_FOUND)
+            command = delete_command(stuck_pods, *DELETE_IF_FOUND_OPTIONS)
             deletion = replace(deletion, command=command, may_be_gone=True)
         steps.append(deletion)
 
     for edit in edits:
         # Nothing recreates a pod without a controller, so no script may delete it unasked.
         if isinstance(edit, DeleteBarePod):
-            until = f"until {edit.ask} has agreed"
+            until = f"until {edit.approver} has agreed"
             steps.insert(0, waiting_step(f"wait {until}", until))
     return tuple(steps)
 

@@ -10,9 +10,9 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import islice
 
 from kschedx.advice.candidate import Candidate
-from kschedx.advice.order import in_order
+from kschedx.advice.order import sort_candidates
 from kschedx.advice.remedy_kinds import Side
-from kschedx.advice.trials.culprit import taken_back
+from kschedx.advice.trials.culprit import changes_taken_back
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.fix_rule import LESSER_RISK, NO_BETTER, NO_PLACE, OTHER_ORDER
 from kschedx.advice.trials.places import MAX_PER_SIDE, MAX_SHOWN
@@ -21,7 +21,7 @@ from kschedx.base.record import replace
 from kschedx.diagnosis.explain.history.change import Suspect
 
 
-def order_and_cut(
+def order_and_fill_card(
     candidates: Sequence[Candidate],
     review: Review,
     works_in_all_orders: Callable[[Candidate, int], bool],
@@ -34,7 +34,7 @@ def order_and_cut(
     """
     follow_ups = _group_follow_ups(candidates)
     main_fixes = (candidate for candidate in candidates if id(candidate) in follow_ups)
-    ordered = in_order(main_fixes, review.problem)
+    ordered = sort_candidates(main_fixes, review.problem)
     while True:
         card = _fill_card(ordered, follow_ups, review.problem)
         failing = (fix for place, fix in enumerate(card) if not works_in_all_orders(fix, place))
@@ -84,7 +84,7 @@ def _fill_card(
     eligible = _eligible_for_card(ordered)
     reserved = [
         *islice(_fixes_that_undo_culprit(eligible, problem), MAX_PER_SIDE),
-        *islice((candidate for candidate in eligible if candidate.saves_input), 1),
+        *islice((candidate for candidate in eligible if candidate.asks_for_more_input), 1),
     ]
     card: list[Candidate] = []
     # A side is what a fix changes: the workload, the cluster, or other pods. The limit for each
@@ -112,7 +112,7 @@ def _fixes_that_undo_culprit(
         if not candidate.complete and candidate.replayed:
             continue  # its simulation has not shown that it solves the problem
         newly_undone = [
-            suspect for suspect in taken_back(candidate, problem) if suspect not in covered
+            suspect for suspect in changes_taken_back(candidate, problem) if suspect not in covered
         ]
         if newly_undone:
             covered += newly_undone

@@ -22,7 +22,7 @@ from kschedx.advice.repetition import lasts_rows
 from kschedx.base.errors import KschedxError
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
-from kschedx.base.words import capitalized, end_sentence, inflect, join_names
+from kschedx.base.words import as_sentence_unless_ended, capitalized, inflect, join_names
 from kschedx.diagnosis.rows.row import Label, Row, in_label_order
 from kschedx.model.snapshot.unknown_fields import has_placeholder
 
@@ -68,12 +68,12 @@ class Fix(FixFacts):
 
         Empty if the pod's owner can decide alone.
         """
-        people = {edit.ask for edit in self.edits if edit.ask}
+        people = {edit.approver for edit in self.edits if edit.approver}
         if self.evicts:
             people.add(f"the owner of {join_names(self.evicts)}")
         # Someone who is asked a question is named only once, together with the question.
-        people -= {edit.ask for edit in self.edits if edit.question}
-        questions = {f"{edit.ask} {edit.question}" for edit in self.edits if edit.question}
+        people -= {edit.approver for edit in self.edits if edit.question}
+        questions = {f"{edit.approver} {edit.question}" for edit in self.edits if edit.question}
         return join_names(sorted(people | questions))
 
     @published
@@ -84,7 +84,7 @@ class Fix(FixFacts):
     @property
     def action_after_others(self) -> str:
         """The line of action for a fix that is not the first, as in "Or uncordon n1"."""
-        if self.is_for_good:
+        if self.is_lasting_alternative:
             line = f"To keep that from coming back, {self.action_as_clause}"
             is_short = len(line.split()) <= _MAX_ACTION_WORDS
             return line if is_short else f"Lasting fix: {self.action_as_clause}"
@@ -133,7 +133,7 @@ class Fix(FixFacts):
         """The action and the rows as plain lines, without commands and diffs."""
         rows = (replace(row, lines=()) for row in self.rows if row.label not in _COMMAND_LABELS)
         texts = (row.statement.text for row in rows if row.text)
-        return tuple(map(end_sentence, (self.action, *texts)))
+        return tuple(map(as_sentence_unless_ended, (self.action, *texts)))
 
     @property
     def text(self) -> str:
@@ -199,7 +199,7 @@ class Fixes(Record):
     """Fixes that would also work, but do harm."""
     rejected: tuple[RejectedFix, ...] = ()
     """One example of each kind of edits that a rule has left out."""
-    futile: Hidden[tuple[str, ...]] = ()
+    too_late_to_undo: Hidden[tuple[str, ...]] = ()
     """The names of those whose change caused the problem, if undoing it no longer helps."""
     shows_all: Hidden[bool] = False
     """Whether to print even the fixes that normally need --details, as --all-fixes does."""
@@ -214,7 +214,7 @@ class Fixes(Record):
     check: tuple[Row, ...] = ()
     """The Check rows that say where to look, if there is no fix."""
 
-    def or_check(self, check: Check) -> Self:
+    def with_check_if_empty(self, check: Check) -> Self:
         """Return the fixes unchanged, or, if there are none, with `check` as the place to look.
 
         A check whose command lacks the name of an object is left out.
@@ -236,9 +236,9 @@ class Fixes(Record):
     @published
     def why_no_way_back(self) -> str:
         """The sentence that it is too late to take the culprit's change back; otherwise empty."""
-        if not self.futile:
+        if not self.too_late_to_undo:
             return ""
-        who = join_names(self.futile, "or")
+        who = join_names(self.too_late_to_undo, "or")
         return f"Undoing the change of {who} is no longer enough (simulated)."
 
     @property

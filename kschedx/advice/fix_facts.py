@@ -10,7 +10,7 @@ from collections.abc import Collection, Sequence
 from typing import NamedTuple, Self
 
 from kschedx.advice.commands.run_rows import commands
-from kschedx.advice.edits.edit import Cost, Edits, Step, kind_of
+from kschedx.advice.edits.edit import Cost, Edits, Step, remedy_kind_of
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.remedy_kinds import Approach, RemedyKind
 from kschedx.advice.repetition import Repetition
@@ -45,7 +45,7 @@ class FixFacts(Record):
     """The node that the pod gets; several if the scheduler may choose any of them."""
     steps: tuple[Step, ...] = ()
     """The steps that make the edits, in order; empty if the fix does harm."""
-    advice: Hidden[ManualStep | None] = None
+    source_step: Hidden[ManualStep | None] = None
     """The manual step that the first edits carry out, whose text then describes them; or None."""
     stated_kind: Hidden[RemedyKind | None] = None
     """The kind of the fix, if it depends on the pod or the cluster; None if the edits decide it."""
@@ -84,7 +84,7 @@ class FixFacts(Record):
     """Whether the risk is gone only because the user's change is then refused."""
     repetition: Hidden[Repetition | None] = None
     """What happens in the next rollout or drain after the fix; None if that was not tested."""
-    is_for_good: Hidden[bool] = False
+    is_lasting_alternative: Hidden[bool] = False
     """Whether this is the first fix that lasts, in a list whose first fix is only a stopgap."""
 
     # What the fix costs.
@@ -123,9 +123,9 @@ class FixFacts(Record):
         return *self.edits, *(self.manual_step.edits if self.manual_step else ())
 
     @property
-    def saves_input(self) -> bool:
+    def asks_for_more_input(self) -> bool:
         """Whether the fix only tells the user to save objects that kschedx has not read."""
-        return self.manual_step is not None and self.manual_step.saves_input
+        return self.manual_step is not None and self.manual_step.asks_for_more_input
 
     @property
     def reaches_goal(self) -> bool:
@@ -155,7 +155,7 @@ class FixFacts(Record):
             down = sum(not dip.lowest for dip in self.dips) or int(self.may_stop_serving)
         return Losses(short + self.displaced_count + self.leaves_data, down)
 
-    def beside_harm(self, without_fix: Sequence[Effect]) -> Self:
+    def with_baseline_harm(self, without_fix: Sequence[Effect]) -> Self:
         """Return the fix with `short_anyway` set, from the effects of a simulation without it."""
         ready_without_fix = {
             effect.workload: effect.after.min for effect in harmed_effects(without_fix)
@@ -188,7 +188,7 @@ class FixFacts(Record):
     @published
     def remedy_kind(self) -> RemedyKind:
         """What the fix does."""
-        return self.stated_kind or kind_of(self.edits)
+        return self.stated_kind or remedy_kind_of(self.edits)
 
     @published
     def approach(self) -> Approach | None:
@@ -263,7 +263,7 @@ class FixFacts(Record):
     @property
     def needs_consent(self) -> bool:
         """Whether the fix changes or evicts something that the workload's owner does not own."""
-        return bool(self.evicts) or any(edit.ask for edit in self.edits)
+        return bool(self.evicts) or any(edit.approver for edit in self.edits)
 
     def with_harm(self, harm: str) -> Self:
         """Return the fix with `harm` as the reason not to make it; unchanged if `harm` is empty."""

@@ -28,7 +28,7 @@ from kschedx.advice.edits.placement import (
     DropNodeSelector,
     DropPodAffinity,
     WidenNodeAffinity,
-    has_other_nodes,
+    accepts_node_without_taint,
     needs_devices,
 )
 from kschedx.advice.edits.resources import (
@@ -41,13 +41,13 @@ from kschedx.advice.edits.workloads import ReduceReplicas, ScaleDown
 from kschedx.base.deferred import ByClass, entry_for_class
 from kschedx.base.record import replace
 from kschedx.base.words import inflect, join_few_names, join_names
-from kschedx.diagnosis.rows.evictions import group_clause
+from kschedx.diagnosis.rows.evictions import restart_group_clause
 from kschedx.model.api.node import Taint
 from kschedx.model.api.pod import Pod, PodSpec
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.cluster.budgets import BudgetIndex
-from kschedx.model.cluster.claims import bound_volumes, is_own_claim
+from kschedx.model.cluster.claims import bound_volumes, is_claim_named_after
 from kschedx.model.cluster.device_claims import device_claim_name
 from kschedx.model.cluster.node_kinds import INCIDENTAL_LABELS
 from kschedx.model.cluster.node_view import NodeView
@@ -56,7 +56,7 @@ from kschedx.model.cluster.operated.pod_requests import memory_refusal
 from kschedx.model.cluster.operators import operator_of_pod
 from kschedx.model.cluster.ownership import pods_of, template_owner
 from kschedx.model.cluster.placement import RequiredNodeAffinity, untolerated_taints
-from kschedx.model.cluster.unused_claims import is_unused
+from kschedx.model.cluster.unused_claims import is_volume_unused
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.node_kinds import GPU_MODEL_LABELS, MACHINE_LABELS, POOL_LABELS
 from kschedx.model.ecosystem.taints import CONTROL_PLANE, GPU, LEAVING, is_startup_taint, purpose_of
@@ -95,7 +95,7 @@ _ADMIN_LABEL_DOMAINS: Final = ("node-role.kubernetes.io", "node-restriction.kube
 def forbidden_reason(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> str:
     """Return the reason why the edits are forbidden; empty if they are not."""
     new_requests = {edit.resource: edit.after for edit in edits if isinstance(edit, LowerRequest)}
-    refusal = refusal_of_memory(new_requests, pod, cluster) if new_requests else ""
+    refusal = operator_memory_refusal(new_requests, pod, cluster) if new_requests else ""
     return _join_reasons((refusal, *_run_checks(_FORBIDDING_CHECKS, edits, pod, cluster)))
 
 
@@ -118,7 +118,7 @@ def _run_checks(
             yield from check(edit, pod, cluster)
 
 
-def refusal_of_memory(cuts: Mapping[str, int], pod: Pod, cluster: ClusterView) -> str:
+def operator_memory_refusal(cuts: Mapping[str, int], pod: Pod, cluster: ClusterView) -> str:
     """Return why the pod's operator would refuse lower requests; empty if it would not.
 
     `cuts` maps the name of each resource to its new request.
@@ -202,7 +202,7 @@ def _toleration_price(edit: AddToleration, pod: Pod, cluster: ClusterView) -> It
     if key in CONTROL_PLANE:
         if not _meant_for_control_plane(pod, cluster):
             yield "it runs on a node that is reserved for the control plane"
-    elif purpose is not None and has_other_nodes(key, pod, cluster):
+    elif purpose is not None and accepts_node_without_taint(key, pod, cluster):
         if purpose.reserved_for:
             yield f"it runs on a node that is reserved for {purpose.reserved_for}"
         elif purpose is GPU and not needs_devices(cluster.view(pod)):
@@ -354,10 +354,10 @@ def _deletion_harm(edit: DeletePods, pod: Pod, cluster: ClusterView) -> Iterator
 def _deletion_price(edit: DeletePods, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     pods = [view.pod for key in edit.pods if (view := cluster.find(key)) is not None]
     budgets = cluster.snapshot.all(PodDisruptionBudget)
-    for key in sorted(BudgetIndex(budgets).covered(pods)):
+    for key in sorted(BudgetIndex(budgets).pods_by_budget(pods)):
         if not budgets[key].status.disruptions_allowed:
             yield f"breaks PodDisruptionBudget {key}"
-    if clause := group_clause(edit.pods, cluster.snapshot):
+    if clause := restart_group_clause(edit.pods, cluster.snapshot):
         yield clause
 
 
@@ -378,7 +378,7 @@ def _scale_down_harm(edit: ScaleDown, pod: Pod, cluster: ClusterView) -> Iterato
 
 def _fewer_replicas_harm(edit: ReduceReplicas, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     operated = operator_of_pod(pod, cluster.snapshot)
-    if operated is not None and not operated.known.scales_down:
+    if operated is not None and not operated.owner_kind.scales_down:
         yield f"the operator of {operated} refuses to scale down, and then applies no other change"
     owner = template_owner(pod, cluster.snapshot)
     if owner is None or owner.claim_retention is None:
@@ -397,10 +397,10 @@ def _used_claims_of_pending_pods(replicas: Iterable[Pod], cluster: ClusterView) 
         if replica.spec.node_name:
             continue
         for key, _ in bound_volumes(replica, cluster.snapshot):
-            if not is_own_claim(key, replica):
+            if not is_claim_named_after(key, replica):
                 continue
             claim = cluster.snapshot.all(PersistentVolumeClaim)[key]
-            if not is_unused(claim, replica, cluster):
+            if not is_volume_unused(claim, replica, cluster):
                 keys.append(key)
     return keys
 
@@ -409,12 +409,12 @@ def _empty_volume_harm(
     edit: MovePodsWithoutClaims, pod: Pod, cluster: ClusterView
 ) -> Iterator[str]:
     yield f"{join_names(edit.pods)} would start with an empty volume"
-    if edit.lost:
+    if edit.deleted_volumes:
         yield f"the data of {join_names(edit.claims)} would be lost"
 
 
 def _new_claim_harm(edit: RecreateClaim, pod: Pod, cluster: ClusterView) -> Iterator[str]:
-    if edit.lost and not edit.unused:
+    if edit.deletes_volume and not edit.unused:
         yield f"the data of {edit.claim} would be lost"
     elif not edit.unused:
         yield f"the new volume of {edit.claim} would be empty"

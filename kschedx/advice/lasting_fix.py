@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.moves import HoldPods, MovePod
 from kschedx.advice.repetition import Occasion, Repetition
-from kschedx.advice.trials.culprit import pods_in_its_place, takes_back
+from kschedx.advice.trials.culprit import pods_in_its_place, takes_back_culprit
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.fix_rule import NO_PLACE
 from kschedx.advice.trials.places import MAX_SHOWN
@@ -40,9 +40,11 @@ def with_repetitions(
                 fix, problem, repeat, could_be_lasting_fix=could_be_lasting_fix
             )
             fix = replace(fix, repetition=repetition)
-        tested.append(replace(fix, is_for_good=could_be_lasting_fix and bool(fix.lasts)))
+        tested.append(replace(fix, is_lasting_alternative=could_be_lasting_fix and bool(fix.lasts)))
         first_is_stopgap = tested[0].lasts is False
-        needs_lasting_fix = first_is_stopgap and not any(other.is_for_good for other in tested)
+        needs_lasting_fix = first_is_stopgap and not any(
+            other.is_lasting_alternative for other in tested
+        )
     return _put_lasting_fix_on_card(tested, problem)
 
 
@@ -86,7 +88,7 @@ def _is_stuck_rollout_a_relapse(problem: ProblemFacts) -> bool:
 
 def _put_lasting_fix_on_card(tested: list[Candidate], problem: ProblemFacts) -> list[Candidate]:
     """Return the fixes with the lasting one on the card. On a full card, it replaces another."""
-    lasting = next((fix for fix in tested if fix.is_for_good and fix.rule), None)
+    lasting = next((fix for fix in tested if fix.is_lasting_alternative and fix.rule), None)
     if lasting is None:
         return tested
     card = [fix for fix in tested if not fix.rule]
@@ -96,7 +98,7 @@ def _put_lasting_fix_on_card(tested: list[Candidate], problem: ProblemFacts) -> 
         # second cause nor undoes the change that is to blame.
         displaced = min(
             reversed(card[1:]),
-            key=lambda fix: fix.is_for_second_cause or takes_back(fix, problem),
+            key=lambda fix: fix.is_for_second_cause or takes_back_culprit(fix, problem),
         )
         card.remove(displaced)
         details.insert(0, replace(displaced, rule=NO_PLACE.name))

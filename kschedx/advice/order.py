@@ -24,7 +24,7 @@ from kschedx.advice.trials.culprit import (
     outbids,
     passes_shortage_on,
     pods_in_its_place,
-    takes_back,
+    takes_back_culprit,
 )
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.model.api.pod import Pod
@@ -52,8 +52,10 @@ _TAKES_FROM_WORKLOAD: Final = (
 
 def _prefers_undoing_template(fix: Candidate, other: Candidate, problem: ProblemFacts) -> bool:
     """If the pod's new template is to blame, undoing it comes before changing nodes or others."""
-    suspect = problem.culprit.single if problem.culprit else None
-    undoes_revision = suspect and suspect.is_own and suspect.revision and takes_back(fix, problem)
+    suspect = problem.culprit.sole_suspect if problem.culprit else None
+    undoes_revision = (
+        suspect and suspect.is_own and suspect.revision and takes_back_culprit(fix, problem)
+    )
     undoes_planned_change = all(_touches_only_changed_fields(edit, problem) for edit in fix.edits)
     if not (undoes_revision or undoes_planned_change):
         return False
@@ -64,10 +66,10 @@ def _prefers_undoing_template(fix: Candidate, other: Candidate, problem: Problem
 
 def _touches_only_changed_fields(edit: Edit, problem: ProblemFacts) -> bool:
     """Return whether an edit touches nothing but what the user's change writes into a template."""
-    if problem.before_change is None or not isinstance(edit, PodEdit):
+    if problem.template_before_change is None or not isinstance(edit, PodEdit):
         return False
     # Such an edit finds nothing to do in the template as it was before the change.
-    earlier = Pod(spec=problem.before_change.spec)
+    earlier = Pod(spec=problem.template_before_change.spec)
     return edit.apply_to_pod(earlier) == earlier
 
 
@@ -93,7 +95,7 @@ def _prefers_higher_priority(fix: Candidate, _: Candidate, problem: ProblemFacts
 
 def _prefers_giving_room_back(fix: Candidate, other: Candidate, problem: ProblemFacts) -> bool:
     """If another workload can give back room that it gained or leaves unused, nodes come later."""
-    gives_back = bool(blamed_pods(problem)) and takes_back(fix, problem)
+    gives_back = bool(blamed_pods(problem)) and takes_back_culprit(fix, problem)
     gives_back |= LowerOtherRequest.code in fix.codes
     return gives_back and other.remedy_kind in _BUYS_MACHINES and not any(losses_of(fix, problem))
 
@@ -132,7 +134,7 @@ Their docstrings are printed in docs/fixes.md.
 """
 
 
-def in_order(candidates: Iterable[Candidate], problem: ProblemFacts) -> list[Candidate]:
+def sort_candidates(candidates: Iterable[Candidate], problem: ProblemFacts) -> list[Candidate]:
     """Sort by `sort_key`, and then let each of PREFERENCES move candidates forward."""
     ordered = sorted(candidates, key=lambda candidate: sort_key(candidate, problem))
     # The first preference is applied last, so that it has the last word.
@@ -153,7 +155,7 @@ def sort_key(candidate: Candidate, problem: ProblemFacts) -> tuple[float, ...]:
         return (-rank,)
     # Of the fixes that fall short, those that place more pods come first. A step that only saves
     # more input for kschedx comes after all of them.
-    progress = -1 if candidate.saves_input else candidate.placed_count or 0
+    progress = -1 if candidate.asks_for_more_input else candidate.placed_count or 0
     goal = (0, 0) if candidate.reaches_goal else (1, -progress)
     edit_count = len(candidate.edits) + len(candidate.parts)
     size = edit_count, len(candidate.evicts), sum(edit.size for edit in candidate.edits)
@@ -165,7 +167,7 @@ def corrects_mistake(candidate: Candidate) -> bool:
 
     The mistake is a wrong name or value, or the deletion of an object that is still needed.
     """
-    return isinstance(candidate.edits[0], CorrectChange) and candidate.edits[0].corrects
+    return isinstance(candidate.edits[0], CorrectChange) and candidate.edits[0].corrects_misspelling
 
 
 def _rank_by_user_intent(candidate: Candidate, problem: ProblemFacts) -> int:

@@ -9,11 +9,11 @@ default. The others are "details", which only --details shows.
 from collections.abc import Iterable, Iterator, Sequence
 
 from kschedx.advice.candidate import Candidate
-from kschedx.advice.cut import order_and_cut
+from kschedx.advice.cut import order_and_fill_card
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.fix import LONGER_SEARCH, Fix, Fixes
 from kschedx.advice.lasting_fix import with_repetitions
-from kschedx.advice.order import in_order
+from kschedx.advice.order import sort_candidates
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.repetition import Repetition
 from kschedx.advice.rules import FIX_RULES
@@ -52,7 +52,7 @@ class AdviceProblem(Record, dict=True):
         """Return the candidate with its steps, outcome and price, if `propose` left them out."""
         return candidate
 
-    def holds(self, candidate: Candidate, place: int) -> bool:
+    def works_in_all_orders(self, candidate: Candidate, place: int) -> bool:
         """Return whether the candidate works in all orders of events.
 
         `place` is the index that the candidate would have on the card.
@@ -83,14 +83,14 @@ def advise(problem: AdviceProblem) -> Fixes:
     ]
     simulated = map(problem.simulate, promising)
     accepted = review.apply_rules(simulated)
-    ordered = order_and_cut(accepted, review, problem.holds)
+    ordered = order_and_fill_card(accepted, review, problem.works_in_all_orders)
 
     # The longer search runs after the card is filled, so that --all-fixes does not change the card.
     proposed_later = list(problem.propose_more(review, promising))
     accepted_later = review.apply_rules(
         problem.simulate(candidate) for candidate in proposed_later if not candidate.harm
     )
-    for candidate in in_order(accepted_later, review.problem):
+    for candidate in sort_candidates(accepted_later, review.problem):
         ordered.append(replace(candidate, rule=LONGER_SEARCH))
     ordered = with_repetitions(ordered, review.problem, problem.repeat)
 
@@ -102,10 +102,10 @@ def advise(problem: AdviceProblem) -> Fixes:
         items=tuple(map(problem.word, ordered)),
         avoid=tuple(map(problem.word, harmful.values())),
         rejected=review.rejected_beside(ordered),
-        futile=tuple(dict.fromkeys(review.futile)),
+        too_late_to_undo=tuple(dict.fromkeys(review.undone_in_vain)),
         replays=review.replays,
         limit_hit=review.limit_hit,
-        moves=review.moves,
+        moves=review.move_outcome,
     )
     return problem.with_remarks(fixes)
 
@@ -125,7 +125,7 @@ class ManualProblem(AdviceProblem):
             yield Candidate.of_manual_step(item) if isinstance(item, ManualStep) else item
 
 
-def only_fix(action: str, result: str, kind: RemedyKind = RemedyKind.CORRECT_VALUE) -> Fix:
+def single_manual_fix(action: str, result: str, kind: RemedyKind = RemedyKind.CORRECT_VALUE) -> Fix:
     """Return the fix for a problem whose only remedy is one step that cannot be simulated.
 
     `action` says what to do, and `result` what that should achieve.

@@ -7,8 +7,8 @@ rollout, the number of Ready pods may drop for a time, which is called a dip.
 from collections.abc import Sequence
 
 from kschedx.advice.candidate import Candidate, steps_for_edits
-from kschedx.advice.commands.node_commands import kind_of_growth
-from kschedx.advice.edits.cloud_pools import kind_in
+from kschedx.advice.commands.node_commands import refine_kind_by_pools
+from kschedx.advice.edits.cloud_pools import remedy_kind_in_cluster
 from kschedx.advice.edits.edit import Edit, Wording, apply_to_workload
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.harm import may_stop_serving, prices_of
@@ -26,7 +26,7 @@ class RestartPrice(Record):
     """The drop in Ready pods that the workload's strategy allows; None if it allows none."""
 
 
-def restart_of(edits: Sequence[Edit], wording: Wording) -> RestartPrice:
+def estimate_restart(edits: Sequence[Edit], wording: Wording) -> RestartPrice:
     """Return whether the edits restart running pods of the workload, and how many at a time.
 
     This reads the workload's strategy, and simulates nothing. `wording` has the pending pod and its
@@ -60,10 +60,10 @@ def with_price(candidate: Candidate, wording: Wording) -> Candidate:
         if not manual_step.in_template:
             return candidate
         if not manual_step.edits:
-            restart = restart_of((manual_step,), wording)
+            restart = estimate_restart((manual_step,), wording)
             return replace(candidate, dips=(restart.dip,) if restart.dip else ())
         # The step's change is known as edits, which are priced like any others.
-        candidate = replace(candidate, edits=manual_step.edits, steps=(), advice=manual_step)
+        candidate = replace(candidate, edits=manual_step.edits, steps=(), source_step=manual_step)
 
     edits = candidate.edits
     dip = None
@@ -71,16 +71,16 @@ def with_price(candidate: Candidate, wording: Wording) -> Candidate:
         dip = Dip.of(candidate.outcome, wording, wording.baseline)
     elif not wording.new or any(edit.changes_strategy for edit in edits):
         # A new template is rolled out anyway, so its dip is the fix's only if the strategy changes.
-        dip = restart_of(edits, wording).dip
+        dip = estimate_restart(edits, wording).dip
     new_dips = (dip,) if dip else ()
     if wording.baseline:
-        candidate = candidate.beside_harm(wording.baseline.effects)
+        candidate = candidate.with_baseline_harm(wording.baseline.effects)
     edit_drawbacks = (text for edit in edits for text in edit.drawbacks(pod))
     return replace(
         candidate,
         steps=candidate.steps or steps_for_edits(edits, pod, cluster),
-        stated_kind=kind_of_growth(
-            candidate.stated_kind or kind_in(edits, cluster), edits, wording
+        stated_kind=refine_kind_by_pools(
+            candidate.stated_kind or remedy_kind_in_cluster(edits, cluster), edits, wording
         ),
         dips=candidate.dips or new_dips,
         drawbacks=(*candidate.drawbacks, *prices_of(edits, pod, cluster), *edit_drawbacks),
@@ -89,7 +89,7 @@ def with_price(candidate: Candidate, wording: Wording) -> Candidate:
     )
 
 
-def price_for_own_pod(candidate: Candidate, wording: Wording) -> Candidate:
+def with_price_and_context(candidate: Candidate, wording: Wording) -> Candidate:
     """Price a candidate that is for a particular pod, and keep `wording` to describe it later.
 
     A harmful candidate is never offered, and so needs no price.

@@ -38,9 +38,9 @@ class Repetition(Record):
 
     If a drain has none and the fix does not last, that drain takes the workload down instead.
     """
-    is_of_several: bool = False
+    has_several_workloads: bool = False
     """Whether several workloads have blocked the first drain."""
-    is_scaled_back: bool = False
+    had_extra_replica: bool = False
     """Whether the blocked workload had one more replica for the first drain."""
     is_certain: bool = True
     """False if another order of events, or an operator, may keep the problem away."""
@@ -77,10 +77,10 @@ def _describe_relapse(repetition: Repetition) -> str:
     if not repetition.budgets:
         return "the drain of its next node takes it down"
     count = len(repetition.budgets)
-    if repetition.is_of_several:
+    if repetition.has_several_workloads:
         budgets = noun_and_names("PodDisruptionBudget", repetition.budgets)
     else:
         budgets = inflect(count, "the budget", "the budgets")
     blocks = inflect(count, "blocks", "block") if repetition.is_certain else "may block"
-    condition = "without the extra replica, " if repetition.is_scaled_back else ""
+    condition = "without the extra replica, " if repetition.had_extra_replica else ""
     return f"{condition}{budgets} {blocks} the next node's drain again"

@@ -22,26 +22,33 @@ from kschedx.advice.fix import LONGER_SEARCH
 from kschedx.advice.order import corrects_mistake
 from kschedx.advice.remedies.diagnosis_steps import conditions
 from kschedx.advice.remedies.diagnosis_steps.unknown_fields import is_certain
-from kschedx.advice.remedies.fewer_replicas import caps_busy_autoscaler, drops_member
-from kschedx.advice.remedies.label_node import spreads_label
-from kschedx.advice.remedies.lower_request import cuts_into_use, cuts_request, cuts_unmeasured
-from kschedx.advice.remedies.moves.remedy import moves_in_chain
-from kschedx.advice.remedies.new_nodes.remedy import buys_machine_for_surge
-from kschedx.advice.remedies.put_back import has_plainer_twin
-from kschedx.advice.remedies.raise_priority import (
-    has_no_claim_to_priority,
-    moves_outage,
-    overturns_ranking,
+from kschedx.advice.remedies.fewer_replicas import caps_busy_autoscaler, shrinks_stateful_set
+from kschedx.advice.remedies.label_node import copies_label_for_new_selector
+from kschedx.advice.remedies.lower_request import (
+    cuts_request_in_use,
+    cuts_request_that_can_be_met,
+    cuts_request_without_metrics,
 )
-from kschedx.advice.remedies.relax_limit_range import raises_standing_maximum
-from kschedx.advice.remedies.relax_node_rules import drops_met_rule, goes_around_pool
-from kschedx.advice.remedies.roll_back import rolls_back_in_vain, rolls_back_innocent
-from kschedx.advice.remedies.scale_down_neighbour import stops_other
+from kschedx.advice.remedies.moves.remedy import has_chain_of_moves
+from kschedx.advice.remedies.new_nodes.remedy import buys_machine_for_surge
+from kschedx.advice.remedies.put_back import repeats_other_fix
+from kschedx.advice.remedies.raise_priority import (
+    outbids_class_of_victims,
+    priority_moves_outage,
+    raises_priority_without_reason,
+)
+from kschedx.advice.remedies.relax_limit_range import raises_older_maximum
+from kschedx.advice.remedies.relax_node_rules import (
+    bypasses_pool_that_can_grow,
+    drops_rule_that_a_node_meets,
+)
+from kschedx.advice.remedies.roll_back import rolls_back_blameless_revision, rolls_back_in_vain
+from kschedx.advice.remedies.scale_down_neighbour import stops_other_workload
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.culprit import (
     losses_of,
     removes_safeguard,
-    takes_back,
+    takes_back_culprit,
 )
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.fix_rule import (
@@ -107,7 +114,7 @@ def _repeats_correction(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether the candidate is a correction, and another corrects the change itself."""
     if corrects_mistake(candidate) or candidate.keeps_purpose:
         return False
-    corrects = any(edit.corrects for edit in candidate.edits)
+    corrects = any(edit.corrects_misspelling for edit in candidate.edits)
     if not candidate.replayed:
         corrects = candidate.remedy_kind in (RemedyKind.CORRECT_VALUE, RemedyKind.ROLLBACK)
     return corrects and any(map(corrects_mistake, problem.others))
@@ -119,7 +126,9 @@ def _works_around_mistake(candidate: Candidate, problem: ProblemFacts) -> bool:
     An example is giving a node the misspelt label that the pod selects.
     """
     for other in problem.others:
-        is_correction = other.complete and other.edits[0].corrects and not corrects_mistake(other)
+        is_correction = (
+            other.complete and other.edits[0].corrects_misspelling and not corrects_mistake(other)
+        )
         if not is_correction:
             continue
         extra_edits = [edit for edit in candidate.edits if edit not in other.edits]
@@ -133,7 +142,7 @@ def _works_around_mistake(candidate: Candidate, problem: ProblemFacts) -> bool:
 def _provides_value(edit: Edit) -> bool:
     """Return whether the edit gives a node a label or a size that the pod asks for."""
     if isinstance(edit, AddNode):
-        return bool(edit.labels or edit.room or edit.untainted)
+        return bool(edit.labels or edit.larger_resources or edit.untainted)
     return isinstance(edit, LabelNode | LabelNodes)
 
 
@@ -165,7 +174,7 @@ def _is_last_resort(candidate: Candidate, problem: ProblemFacts) -> bool:
     """
     is_priority = candidate.complete and isinstance(candidate.edits[0], RaisePriority)
     # Undoing the change that is to blame may cost pods, and a priority has rules of its own.
-    if takes_back(candidate, problem) or (is_priority and problem.pod):
+    if takes_back_culprit(candidate, problem) or (is_priority and problem.pod):
         return False
     if corrects_mistake(candidate) or candidate.edits == (problem.asked_priority,):
         return False
@@ -192,10 +201,14 @@ _before_simulation = partial(FixRule, needs_simulation=False)
 FIX_RULES: Final = (
     # The fix must suit the problem.
     _before_simulation(
-        "suits-the-cause", "It does not remove the diagnosed cause.", conditions.misses_cause
+        "suits-the-cause",
+        "It does not remove the diagnosed cause.",
+        conditions.is_useless_for_diagnosis,
     ),
     _before_simulation(
-        "up-to-autoscaler", "An autoscaler manages these nodes.", conditions.is_up_to_autoscaler
+        "up-to-autoscaler",
+        "An autoscaler manages these nodes.",
+        conditions.interferes_with_autoscaler,
     ),
     _before_simulation(
         "repair-first",
@@ -205,31 +218,31 @@ FIX_RULES: Final = (
     _before_simulation(
         "not-in-template",
         "The pod would not get that change of its template.",
-        conditions.misses_pod,
+        conditions.does_not_reach_pod,
     ),
     _before_simulation(
         "safeguard", "It takes back a change that protects the cluster.", removes_safeguard
     ),
     _before_simulation(
-        "innocent-revision", "The last revision is not to blame.", rolls_back_innocent
+        "innocent-revision", "The last revision is not to blame.", rolls_back_blameless_revision
     ),
     FixRule("any-revision", "A rollout of any revision would get stuck.", rolls_back_in_vain),
     _before_simulation(
         "request-is-in-use",
         "It leaves too little for what the pods use, or an autoscaler acts on that request.",
-        cuts_into_use,
+        cuts_request_in_use,
     ),
     _before_simulation(
         "use-is-unknown",
         "It lowers the request of running pods on a guess, as the metrics API has failed.",
-        cuts_unmeasured,
+        cuts_request_without_metrics,
     ),
     _before_simulation(
         "above-target",
         "It lowers the maximum of an autoscaler whose pods are above its target.",
         caps_busy_autoscaler,
     ),
-    FixRule("set-by-kueue", "Kueue sets that nodeSelector.", conditions.changes_flavor),
+    FixRule("set-by-kueue", "Kueue sets that nodeSelector.", conditions.changes_kueue_selector),
     FixRule(
         "assumed-cluster",
         "It changes a cluster that is only assumed.",
@@ -238,19 +251,19 @@ FIX_RULES: Final = (
     _before_simulation(
         "priority-not-called-for",
         "A priority is for a DaemonSet, or a pod that lost its place or that a volume ties down.",
-        has_no_claim_to_priority,
+        raises_priority_without_reason,
         keeps_detail=True,
     ),
     FixRule(
         "priority-moves-outage",
         "It leaves a workload short that is not to blame, or stops the one to blame for good.",
-        moves_outage,
+        priority_moves_outage,
         keeps_detail=True,
     ),
     _before_simulation(
         "priority-outbids",
         "It needs a new class only to outbid the class that its victims were given.",
-        overturns_ranking,
+        outbids_class_of_victims,
         keeps_detail=True,
     ),
     _before_simulation(
@@ -262,19 +275,19 @@ FIX_RULES: Final = (
     FixRule(
         "request-can-be-met",
         "It takes over a quarter from a request that is not new, and that a node can hold.",
-        cuts_request,
+        cuts_request_that_can_be_met,
         keeps_detail=True,
     ),
     _before_simulation(
         "rule-can-be-met",
         "It drops a selector or an affinity that is not new, and that a node matches.",
-        drops_met_rule,
+        drops_rule_that_a_node_meets,
         keeps_detail=True,
     ),
     _before_simulation(
         "stops-another-workload",
         "It stops another workload, or shrinks one that is critical or did not take the room.",
-        stops_other,
+        stops_other_workload,
         keeps_detail=True,
     ),
     _before_simulation(
@@ -286,19 +299,19 @@ FIX_RULES: Final = (
     _before_simulation(
         "pool-can-grow",
         "It sends the pod to other nodes, although a higher limit lets its own pool grow.",
-        goes_around_pool,
+        bypasses_pool_that_can_grow,
         keeps_detail=True,
     ),
     _before_simulation(
         "label-of-other-nodes",
         "It copies a label that sets other nodes apart, although the new selector is to blame.",
-        spreads_label,
+        copies_label_for_new_selector,
         keeps_detail=True,
     ),
     _before_simulation(
         "chain-of-moves",
         "It moves pods only to make room for other moved pods.",
-        moves_in_chain,
+        has_chain_of_moves,
         keeps_detail=True,
     ),
     _before_simulation(
@@ -310,13 +323,13 @@ FIX_RULES: Final = (
     _before_simulation(
         "limit-came-first",
         "It raises the maximum of a LimitRange for amounts that no pod of the workload has had.",
-        raises_standing_maximum,
+        raises_older_maximum,
         keeps_detail=True,
     ),
     _before_simulation(
         "members-have-data",
         "It takes replicas from a StatefulSet with claims, whose growth is not to blame.",
-        drops_member,
+        shrinks_stateful_set,
         keeps_detail=True,
     ),
     FixRule(
@@ -334,7 +347,7 @@ FIX_RULES: Final = (
     FixRule(
         "waiting-is-enough",
         "The problem ends by itself.",
-        called_for.is_needless,
+        called_for.is_needless_as_waiting_works,
         keeps_detail=True,
     ),
     # These have no condition: the searches for fixes find out whether they are broken.
@@ -381,7 +394,7 @@ FIX_RULES: Final = (
         "It changes nodes or adds a toleration, although a value can be corrected.",
         _works_around_mistake,
     ),
-    FixRule("same-result", "Another fix gives the template the same values.", has_plainer_twin),
+    FixRule("same-result", "Another fix gives the template the same values.", repeats_other_fix),
     FixRule("corrected-in-change", "The change itself can be corrected.", _repeats_correction),
     # Law 7: a change that the API server refuses gets a real fix, like any other problem.
     FixRule(
@@ -404,5 +417,5 @@ FIX_RULES: Final = (
 """All rules. The first one that a candidate breaks is given as the reason to leave it out."""
 
 
-REASONS: Final = {rule.name: rule.reason for rule in FIX_RULES}
+REASON_BY_RULE: Final = {rule.name: rule.reason for rule in FIX_RULES}
 """The sentence for users of each rule, by the rule's name."""

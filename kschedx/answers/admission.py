@@ -2,8 +2,8 @@
 
 Kueue keeps a Job suspended, or its pods gated, until a queue has quota for it, so the scheduler
 cannot say why the job waits. This module finds such jobs, groups those with the same cause, and
-adds an explanation of each group to the report. A `Queued` is one job that Kueue admits as a whole,
-with its pods and its Workload, which is Kueue's object that asks for the quota.
+adds an explanation of each group to the report. A `QueuedJob` is one job that Kueue admits as a
+whole, with its pods and its Workload, which is Kueue's object that asks for the quota.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from typing import Final
 from kschedx.advice.pipeline import advise
 from kschedx.answers.replay import AllReplays
 from kschedx.answers.resource_pods import ResourcePods
-from kschedx.answers.targets import find_named, kind_meant
+from kschedx.answers.targets import find_object_by_name, kind_named_in_target
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import cached_property, replace
 from kschedx.base.words import inflect, join_names
@@ -34,14 +34,14 @@ from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence
 from kschedx.diagnosis.explain.kueue.never_admitted import NoWorkload
 from kschedx.diagnosis.explain.kueue.node_fit import NodeCheck
 from kschedx.diagnosis.explain.kueue.owners import (
-    Queued,
-    QueuedIndex,
+    QueuedJob,
+    QueuedJobIndex,
     planned_workload,
     pod_set_of,
 )
 from kschedx.diagnosis.explain.kueue.rows import (
-    node_rows,
-    status_rows,
+    node_fit_rows,
+    recorded_reason_rows,
     unsure_rows,
 )
 from kschedx.diagnosis.explain.kueue.view import KueueView
@@ -51,7 +51,7 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.selectors import Selector
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.clock import latest_time
+from kschedx.model.cluster.clock import calendar_at_latest_time
 from kschedx.model.cluster.needs import Need, NeedKind
 from kschedx.model.cluster.ownership import Owner, owner_of
 from kschedx.model.ecosystem.kueue_integrations import integration_of
@@ -100,7 +100,7 @@ class Admissions:
         replays.kueue = replays.kueue or _view_with_planned_workloads(replays.snapshot)
         self.kueue = replays.kueue
 
-    def of(self, target: Object | ResourcePods) -> list[Queued]:
+    def jobs_of(self, target: Object | ResourcePods) -> list[QueuedJob]:
         """Return the jobs of Kueue that a pod, a workload or a custom resource belongs to."""
         if isinstance(target, ResourcePods):
             resource = Owner(target.owner.kind, target.namespace, target.owner.name)
@@ -119,7 +119,7 @@ class Admissions:
         distinct_jobs = {id(job): job for job in jobs if self._can_explain(job)}
         return list(distinct_jobs.values())
 
-    def named(self, target: str, namespace: str | None) -> list[Queued]:
+    def find_named_jobs(self, target: str, namespace: str | None) -> list[QueuedJob]:
         """Return the jobs that `target` names, as "KIND/NAME" or "KIND/NAMESPACE/NAME".
 
         The kind is Workload, or that of a Workload's owner, as in "rayjob/x". The result is empty
@@ -134,9 +134,9 @@ class Admissions:
         name = path[-1]
         if len(path) > 1:
             namespace = path[0]
-        kind = kind_meant(snapshot, target, namespace)
+        kind = kind_named_in_target(snapshot, target, namespace)
         if kind is not None and kind.type is KueueWorkload:
-            workload = find_named(snapshot, kind, name, namespace, noun=kind.kind)
+            workload = find_object_by_name(snapshot, kind, name, namespace, noun=kind.kind)
             return [index.by_key[f"{workload.namespace}/{name}"]]
 
         # The user may write the plural and the API group, as in "rayjobs.ray.io".
@@ -168,7 +168,7 @@ class Admissions:
             )
         return index.by_owner[owners[0]] if owners else []
 
-    def waiting(self, namespace: str | None, selector: Selector) -> list[Queued]:
+    def waiting_jobs(self, namespace: str | None, selector: Selector) -> list[QueuedJob]:
         """Return the jobs that wait for Kueue and match `selector`. None means all namespaces."""
         index = self.kueue.index
         waiting_jobs = []
@@ -181,7 +181,7 @@ class Admissions:
                 waiting_jobs.append(job)
         return waiting_jobs
 
-    def _can_explain(self, queued: Queued) -> bool:
+    def _can_explain(self, queued: QueuedJob) -> bool:
         """Return False for gated pods if Kueue's Workloads were not read.
 
         Those pods are explained like any other pod with a scheduling gate.
@@ -192,21 +192,21 @@ class Admissions:
     def _were_workloads_read(self) -> bool:
         return workloads_read(self.kueue.snapshot)
 
-    def add_overview(self, report: WhyReport, waiting: Sequence[Queued]) -> WhyReport:
+    def add_overview(self, report: WhyReport, waiting: Sequence[QueuedJob]) -> WhyReport:
         """Return the report with one explanation for each cause for which the jobs wait.
 
         An overview covers many jobs, so this checks no nodes and searches for no fixes.
         """
-        self.kueue.quick = True
+        self.kueue.reuses_attempts = True
         groups = _group_by_cause(AdmissionEvidence(job, self.kueue) for job in waiting)
         admissions = tuple(map(self._explain_group_with_leads, groups))
-        self.kueue.quick = False
+        self.kueue.reuses_attempts = False
         return replace(report, admissions=admissions, gated=_gated_pod_keys(waiting))
 
     def add_answer(
         self,
         report: WhyReport,
-        queued: Sequence[Queued],
+        queued: Sequence[QueuedJob],
         *,
         with_fixes: bool,
         all_fixes: bool = False,
@@ -276,11 +276,11 @@ class Admissions:
         for job in jobs:
             candidates += [job_pod for job_pod in job.pods if job_pod.pending]
         objects = [item for item in candidates if item is not None]
-        if not objects or (self.kueue.quick and need is None):
+        if not objects or (self.kueue.reuses_attempts and need is None):
             return explanation
 
         cluster = self._replays.of(Pod()).cluster
-        leads = self._replays.leads_about(objects, need, cluster)
+        leads = self._replays.leads_for_queued_job(objects, need, cluster)
         # A lead that says what happens if nobody acts overrides what the diagnosis says about it.
         decisive = next((lead for lead in leads if lead.outlook), None)
         if decisive and decisive.outlook:
@@ -292,7 +292,7 @@ class Admissions:
         rows = (row for lead in leads for row in lead.rows)
         return replace(explanation, diagnosis=replace(reported.with_rows(*rows), leads=leads))
 
-    def _collect_evidence(self, queued: Queued, pod: Pod | None) -> AdmissionEvidence:
+    def _collect_evidence(self, queued: QueuedJob, pod: Pod | None) -> AdmissionEvidence:
         """Return the facts about a job, and about a pod that Kueue released but that fits no node.
 
         If `pod` is given, the job's other pods are not considered.
@@ -331,13 +331,13 @@ def _diagnosis_of(group: Sequence[_Diagnosed]) -> AdmissionDiagnosis:
     return diagnosis
 
 
-def _is_finished(job: Queued) -> bool:
+def _is_finished(job: QueuedJob) -> bool:
     return bool(job.workload and job.workload.finished)
 
 
 def _view_with_planned_workloads(snapshot: Snapshot) -> KueueView:
     """Return Kueue's view, in which each Job from a manifest has the Workload that it would get."""
-    index = QueuedIndex(snapshot)
+    index = QueuedJobIndex(snapshot)
     has_queues = any(snapshot.all(kind.type) for kind in KUEUE)
     jobs_without_pods = [queued.item for queued in index.without_workload if not queued.pods]
     # An object without a UID was never created in a cluster, so it comes from a manifest.
@@ -368,11 +368,13 @@ def _need_for_controller(evidence: AdmissionEvidence, diagnosis: AdmissionDiagno
             conditions = verdict.workload.status.conditions
             times += [condition.last_transition_time for condition in conditions]
     last_change = max(filter(None, times), default=None)
-    offset = latest_time(evidence.snapshot).seconds(last_change)  # negative for a time in the past
+    offset = calendar_at_latest_time(evidence.snapshot).seconds_from_start(
+        last_change
+    )  # negative for a time in the past
     return Need(NeedKind.ADMISSION, "Kueue", waited=None if offset is None else -offset)
 
 
-def _gated_pod_keys(waiting: Iterable[Queued]) -> frozenset[str]:
+def _gated_pod_keys(waiting: Iterable[QueuedJob]) -> frozenset[str]:
     return frozenset(pod.key for job in waiting for pod in job.pods if pod.spec.scheduling_gates)
 
 
@@ -432,9 +434,9 @@ def _explain_admission(
     # The rows do not repeat what the reason in the headline says.
     is_fit_in_reason = isinstance(diagnosis, AdmissibleNow) and fit and fit.is_blocked
     if checks_nodes and not is_fit_in_reason:
-        rows += node_rows(evidence)
+        rows += node_fit_rows(evidence)
     gap_in_reason = evidence.decisive_gap if isinstance(diagnosis, AdmissionNotChecked) else None
-    rows += (*unsure_rows(evidence, gap_in_reason), *status_rows(evidence))
+    rows += (*unsure_rows(evidence, gap_in_reason), *recorded_reason_rows(evidence))
 
     holder_keys = (
         evidence.holders(evidence.shortfalls[0]) if isinstance(diagnosis, QuotaUsed) else []
@@ -470,14 +472,14 @@ def _explain_admission(
         evicts=tuple(_describe_holder(evidence, victim.key) for victim in verdict.victims),
         fits_nodes=fits,
         nodes_replayed=fits is not None,
-        replayed_with=clauses.KUEUE if replayed else "",
+        replayed_with=clauses.KUEUE_RELEASE if replayed else "",
         recorded_message=clauses.quote(recorded.message) if recorded and recorded.message else "",
     )
 
 
 def _describe_holder(evidence: AdmissionEvidence, key: str) -> QuotaHolder:
     """Return the report's entry for the Workload whose "namespace/name" is `key`."""
-    holder = evidence.about(key)
+    holder = evidence.evidence_about(key)
     queue = holder.verdict.cluster_queue
     priority = holder.workload.spec.priority
     return QuotaHolder(str(holder.queued.owner), key, queue, priority, holder.queued.owner)

@@ -13,7 +13,7 @@ from kschedx.changes.detection.result import ChangeResult
 from kschedx.model.snapshot.snapshot import Snapshot
 
 
-def assess_with_use(
+def assess_with_pod_metrics(
     assess_in: Callable[[Snapshot], ChangeResult], snapshot: Snapshot, setup: Setup
 ) -> ChangeResult:
     """Return `assess_in(snapshot)`. If pods end without a node, add PodMetrics and assess again.
@@ -26,18 +26,20 @@ def assess_with_use(
     result = assess_in(snapshot)
     if setup.read_metrics is None or not result.assessment.risks:
         return result
-    from kschedx.answers.live_use import with_use_after
+    from kschedx.answers.live_use import with_metrics_after_simulation
     from kschedx.changes.scenarios.pending_pod import evidence_of
 
     world = result.world
     waiting = [live for live in world.store.pods.values() if live.active and not live.node]
     # The pods that the change has created matter more than those that were waiting before it.
-    new_waiting = [live for live in waiting if not world.initial.has(live)]
+    new_waiting = [live for live in waiting if not world.initial.has_pod(live)]
     unplaced = new_waiting or waiting
     if not unplaced:
         return result
     final_cluster = evidence_of(world, unplaced[0]).cluster
-    with_metrics = with_use_after([live.pod for live in unplaced], final_cluster, snapshot, setup)
+    with_metrics = with_metrics_after_simulation(
+        [live.pod for live in unplaced], final_cluster, snapshot, setup
+    )
     if with_metrics is snapshot:  # No metrics were added.
         return result
     # The first assessment is discarded, so it must not use up the work limit of the second.

@@ -9,7 +9,7 @@ from kschedx.advice.problems.change_fixes import ChangeFixes
 from kschedx.changes.detection.result import ChangeResult
 
 
-def fixes_of(result: ChangeResult, *, wants_all: bool) -> ChangeFixes:
+def search_change_fixes(result: ChangeResult, *, wants_all: bool) -> ChangeFixes:
     """Return the fixes for the risks of a change; none if the change has no risk.
 
     `wants_all` says whether to search also for the fixes that only --details shows.

@@ -15,24 +15,24 @@ from kschedx.answers.limited import with_work_limit
 from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.base.words import join_names
 from kschedx.changes.deploy.manifests.plan import ManifestChange
-from kschedx.changes.deploy.manifests.planning import plan_apply, unseen_deletions
+from kschedx.changes.deploy.manifests.planning import notes_on_unseen_deletions, plan_apply
 from kschedx.changes.deploy.manifests.removals import find_unknown_removals
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
-from kschedx.changes.deploy.operated.pod_sets import resources_in
+from kschedx.changes.deploy.operated.pod_sets import custom_resources_in
 from kschedx.changes.deploy.target import CHANGED, NEW, Target
 from kschedx.changes.detection.assumptions import assumptions_of
-from kschedx.changes.detection.dry_runs import dry_run_notes, unasked_policies
+from kschedx.changes.detection.dry_runs import dry_run_notes, unasked_policy_notes
 from kschedx.changes.detection.new_pods.additions import assumed_additions, notes_on_additions
 from kschedx.changes.detection.result import AssessmentOptions
 from kschedx.changes.verdicts.risk import RiskTopic, Verdict
 from kschedx.findings.assumed_cluster import (
-    assumption,
+    describe_assumed_cluster,
     lacks_assumed_node,
-    own_clusters,
-    with_base,
+    smaller_assumed_clusters,
+    with_base_installed,
 )
 from kschedx.findings.baseline import with_current_names
-from kschedx.findings.check import advised, compare_with_base, find, merge_both_cases
+from kschedx.findings.check import add_fixes, compare_with_base, find, merge_removal_cases
 from kschedx.findings.fields import with_fields
 from kschedx.findings.findings import Checked, CheckOutcome, Finding, worse_than
 from kschedx.findings.rules import NOT_CHECKED, RULE_OF_TOPIC, is_error, outcome_of
@@ -63,7 +63,7 @@ def check(  # noqa: PLR0913
     configuration cannot be read.
     """
     settings = settings or CheckSettings()
-    assumed_cluster_notes = (assumption(snapshot),) if snapshot.assumed_nodes else ()
+    assumed_cluster_notes = (describe_assumed_cluster(snapshot),) if snapshot.assumed_nodes else ()
     find_in = partial(
         _collect_findings, change=change, setup=setup, settings=settings, with_fixes=with_fixes
     )
@@ -71,7 +71,7 @@ def check(  # noqa: PLR0913
     if assumed_cluster_notes:
         # Pods that must keep apart may spread to the nodes that were assumed for other workloads,
         # which hides that their own nodes are too few. Check them in a smaller cluster too.
-        for cluster, workloads in own_clusters(change, snapshot):
+        for cluster, workloads in smaller_assumed_clusters(change, snapshot):
             seen_keys = {finding.key for finding in (*new, *in_base)}
             more_new, more_in_base, _ = find_in(cluster)
             new += (f for f in more_new if f.object in workloads and f.key not in seen_keys)
@@ -84,7 +84,7 @@ def check(  # noqa: PLR0913
     reported = worse_than(enabled, with_current_names(accepted, enabled, manifests.items))
     accepted_count = len(enabled) - len(reported)
     reported = [
-        advised(finding, lacks_node=lacks_assumed_node(finding, change, snapshot))
+        add_fixes(finding, lacks_node=lacks_assumed_node(finding, change, snapshot))
         for finding in _without_repeated_risks(reported)
     ]
     if any(finding.suspects for finding in reported):
@@ -97,10 +97,10 @@ def check(  # noqa: PLR0913
         *assumed_cluster_notes,
         *snapshot.warnings,
         *setup.scheduler.doubts,
-        *plan.limits(failing),
-        *unseen_deletions(change, snapshot),
+        *plan.notes_on_limits(failing),
+        *notes_on_unseen_deletions(change, snapshot),
         *dry_run_notes(list(plan.sync.writes.values()), snapshot, deletes=bool(plan.pruned)),
-        *(() if reported else unasked_policies(plan.writes, snapshot)),
+        *(() if reported else unasked_policy_notes(plan.writes, snapshot)),
         *(() if failing or not applied.targets else assumed_no_quota(snapshot)),
         *notes_on_additions(additions),
     )
@@ -123,12 +123,12 @@ def check(  # noqa: PLR0913
         compared_to_base=change.base is not None,
         not_checked=tuple(sorted({f.object for f in new if f.leaves_unchecked})),
         deleted=tuple(sorted(map(ObjectName.of, plan.pruned))),
-        rolled_out=tuple(target.shown for target in applied.targets if _rolls_out(target)),
+        rolled_out=tuple(target.shown_name for target in applied.targets if _rolls_out(target)),
         seem_unchanged=plan.seem_unchanged,
         additions=additions,
         limits=limits,
-        skipped=manifests.skipped,
-        notes=(*manifests.skipped, *plan.notes(), *limits, *_batch_scheduler_notes(applied)),
+        skipped=manifests.skipped_notes,
+        notes=(*manifests.skipped_notes, *plan.notes(), *limits, *_batch_scheduler_notes(applied)),
     )
 
 
@@ -138,7 +138,9 @@ def _list_checked_objects(
     """Return the objects that the report lists as checked, in the order of the manifest files."""
     plan = applied.plan
     manifests = plan.manifests
-    targets = (Checked(target.shown, target.place, target.change) for target in applied.targets)
+    targets = (
+        Checked(target.shown_name, target.place, target.change) for target in applied.targets
+    )
     hooks = (
         Checked(ObjectName.of(hook.item), manifests.source(hook.item), NEW)
         for hook in manifests.hooks
@@ -149,8 +151,8 @@ def _list_checked_objects(
     )
     resources = (
         Checked(ObjectName.of(item), manifests.source(item), difference)
-        for resource_change in plan.resources
-        for item, difference in resource_change.without_workload()
+        for resource_change in plan.resource_changes
+        for item, difference in resource_change.resources_without_workload()
     )
     # A resource in a queue of Kueue is left out if its only findings say "not checked".
     judged = {finding.object for finding in findings if finding.rule != NOT_CHECKED}
@@ -178,13 +180,13 @@ def _collect_findings(
     control_plane = control_plane_of(setup, snapshot)
     if snapshot.assumed_nodes and change.base is not None:
         # An assumed cluster does not run the previous version yet, so install that first.
-        snapshot = with_base(snapshot, change.base, control_plane)
+        snapshot = with_base_installed(snapshot, change.base, control_plane)
         control_plane = control_plane_of(setup, snapshot)
 
     node_loss = (
         settings.node_loss and RULE_OF_TOPIC[RiskTopic.NODE_LOSS].code not in settings.disabled
     )
-    options = AssessmentOptions(order="worst", as_it_stands=True, node_loss=node_loss)
+    options = AssessmentOptions(order="worst", reports_existing_problems=True, node_loss=node_loss)
     find_in = partial(find, control_plane, options, with_fixes=with_fixes)
     plan = plan_apply(change, snapshot, control_plane.server)
     findings, applied = find_in(plan)
@@ -194,7 +196,7 @@ def _collect_findings(
     if (removals := find_unknown_removals(plan, change)) is not None:
         # It is unknown whether the apply removes what the manifests lack, so check both cases.
         findings_if_removed, _ = find_in(removals.removing, with_fixes=False)
-        findings = merge_both_cases(findings, findings_if_removed, removals)
+        findings = merge_removal_cases(findings, findings_if_removed, removals)
     new, in_base = compare_with_base(findings, change, plan, find_in)
     return [*_without_repeated_failures(new), *about_input], in_base, applied
 
@@ -217,7 +219,7 @@ def _without_repeated_failures(findings: Sequence[Finding]) -> Iterator[Finding]
     warned_objects = {
         finding.object
         for finding in others
-        if finding.topic.stops_pods or outcome_of(finding) is at_risk
+        if finding.topic.prevents_scheduling or outcome_of(finding) is at_risk
     }
     return (
         finding
@@ -259,7 +261,7 @@ def _queued_resources(manifests: Manifests) -> Iterator[tuple[ObjectName, Source
     for resource in manifests.custom:
         if QUEUE_LABEL in resource.labels:
             yield ObjectName(resource.kind, resource.namespace, resource.name), resource.source
-    for item in resources_in(manifests.objects):
+    for item in custom_resources_in(manifests.objects):
         if QUEUE_LABEL in item.metadata.labels:
             yield ObjectName.of(item), manifests.source(item)
 
@@ -268,9 +270,9 @@ def _batch_scheduler_notes(applied: SimulatedApply) -> Iterator[str]:
     """Yield a note for each batch scheduler that the pods in the manifests use."""
     schedulers = applied.world.batch_schedulers
     for name in schedulers:
-        pods = applied.world.store.pods.with_keys(applied.by_pod)
+        pods = applied.world.store.pods.with_keys(applied.targets_by_pod)
         owners = {
-            str(applied.by_pod[live.key].shown)
+            str(applied.targets_by_pod[live.key].shown_name)
             for live in pods
             if live.pod.spec.scheduler_name == name
         }

@@ -2,8 +2,8 @@
 
 A repository may deploy to several clusters, such as `overlays/staging` and `overlays/prod`. This
 module renders it into one change of manifests for each cluster. The caller checks each change, and
-`RenderedRepository.report` merges the results into one report. A "root" is a folder or file from
-which rendering starts, and the "base" is the version before the change.
+`RenderedRepository.merge_reports` merges the results into one report. A "root" is a folder or file
+from which rendering starts, and the "base" is the version before the change.
 """
 
 from __future__ import annotations
@@ -21,12 +21,12 @@ from kschedx.changes.detection.new_pods.additions import notes_on_additions
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.findings.findings import CheckOutcome, Finding
 from kschedx.model.api.release import Release
-from kschedx.model.repository.accounts import parts_of
+from kschedx.model.repository.accounts import list_repository_parts
 from kschedx.model.repository.changed_files import unaccounted_files
-from kschedx.model.repository.clusters import ClusterBuilds, clusters_of, variants_of_named
+from kschedx.model.repository.clusters import ClusterBuilds, clusters_of, variants_of_named_roots
 from kschedx.model.repository.deployment import DeployedParts
 from kschedx.model.repository.manifest_reader import ManifestReader
-from kschedx.model.repository.origins import Origins
+from kschedx.model.repository.origins import FieldTracer
 from kschedx.model.repository.patches import Patcher
 from kschedx.model.repository.rendering import Renderer
 from kschedx.model.repository.repository import Repository
@@ -48,9 +48,9 @@ class RepositoryQuestion(Record):
     """The namespace of the objects that state none."""
     server: Release
     """The version of Kubernetes to render for."""
-    as_one: bool
+    is_one_cluster: bool
     """Whether all manifests go to one cluster, because a snapshot or --base describes it."""
-    given: ManifestChange
+    change_template: ManifestChange
     """The template of each cluster's change: options such as --prune, and the --base manifests."""
     destination: str | None = None
     """The destination cluster of Argo CD or Flux that the user has chosen, if any."""
@@ -83,19 +83,21 @@ class RenderedRepository:
             if earlier
             else repository.renderer(question.server, question.namespace)
         )
-        self.origins = Origins(repository, self.renderer)
+        self.origins = FieldTracer(repository, self.renderer)
         self.patcher = Patcher(self.origins, self.renderer)
         roots = repository.render(self.renderer, tree or repository.tree, on_progress)
         self._all_roots = roots
         # One cluster cannot hold both `app` and `app/overlays/prod`. If the user has named `app`,
         # its overlays are skipped.
-        self._variants = variants_of_named(repository, roots) if question.as_one else []
+        self._variants = (
+            variants_of_named_roots(repository, roots) if question.is_one_cluster else []
+        )
         self._roots = [rendered for rendered in roots if rendered.root not in self._variants]
         self.clusters = clusters_of(
             repository,
             self._roots,
             question.namespace,
-            as_one=question.as_one,
+            as_one=question.is_one_cluster,
             destination=question.destination,
         )
         self._reader = ManifestReader(
@@ -110,12 +112,12 @@ class RenderedRepository:
         repository = self.question.repository
         # Input and errors that belong to no cluster go with the last one, to be reported once.
         is_last = index == len(self.clusters) - 1
-        read = partial(self._reader.read, cluster, repository.others if is_last else ())
+        read = partial(self._reader.read, cluster, repository.other_documents if is_last else ())
         manifests = read()
         broken_values = tuple(self._reader.broken_values(self._roots)) if is_last else ()
         if question.stdin_as:
             manifests = manifests.with_stdin_as(question.stdin_as)
-        change = replace(question.given, manifests=_with_errors(manifests, broken_values))
+        change = replace(question.change_template, manifests=_with_errors(manifests, broken_values))
         if repository.base is None:
             return change if change.base else replace(change, release=repository.release)
 
@@ -125,7 +127,7 @@ class RenderedRepository:
         # Only the parts that the change touches were read. Without a snapshot, add the objects of
         # the other parts on which the change depends, such as a ResourceQuota.
         unchanged_builds = UnchangedBuilds(cluster, self.renderer, manifests, base)
-        if not question.as_one and (dependencies := unchanged_builds.items()):
+        if not question.is_one_cluster and (dependencies := unchanged_builds.relevant_objects()):
             manifests, base = self._reader.read_change(cluster, read(dependencies), dependencies)
         if is_last:
             unread = unaccounted_files(repository, self._all_roots, self.renderer)
@@ -146,7 +148,7 @@ class RenderedRepository:
     def manifests(self) -> list[Manifests]:
         return [change.manifests for change in self.changes]
 
-    def report(self, reports: Sequence[CheckReport]) -> CheckReport:
+    def merge_reports(self, reports: Sequence[CheckReport]) -> CheckReport:
         """Merge the reports of the clusters, given in the order of `clusters`, into one.
 
         Its findings point at the source lines that a person would edit, not at rendered output.
@@ -155,17 +157,17 @@ class RenderedRepository:
         places = FindingPlaces(self.origins, self.patcher, findings)
         placed = []
         for report, cluster in zip(reports, self.clusters, strict=True):
-            with_places = tuple(places.placed(finding, cluster) for finding in report.findings)
+            with_places = tuple(places.locate(finding, cluster) for finding in report.findings)
             placed.append(replace(report, findings=with_places))
         repository = self.question.repository
         checked_cluster_count = sum(bool(report.checked) for report in reports)
-        parts = parts_of(repository, self._all_roots, self.clusters)
+        parts = list_repository_parts(repository, self._all_roots, self.clusters)
         coverage = Coverage.of(parts, checked_cluster_count or 1)
         report = replace(_merge_reports(placed, self.clusters), coverage=coverage)
-        if names := join_names(list(map(repository.shown, repository.unlisted))):
+        if names := join_names(list(map(repository.display_path, repository.unlisted_manifests))):
             note = f"skipped files that the kustomization beside them does not list: {names}"
             report = replace(report, skipped=(*report.skipped, note), notes=(*report.notes, note))
-        if names := join_names([repository.shown(root.folder) for root in self._variants]):
+        if names := join_names([repository.display_path(root.folder) for root in self._variants]):
             note = f"skipped other overlays of the same workloads: {names}"
             report = replace(report, limits=(*report.limits, note), notes=(*report.notes, note))
         return report

@@ -9,9 +9,9 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from kschedx.advice.edits.drains import not_cordoned
 from kschedx.advice.problems.change_fixes import ChangeFixes
-from kschedx.advice.remedies.drains.manual import last_check
-from kschedx.answers.assessed_with_use import assess_with_use
-from kschedx.answers.change_fixes import fixes_of
+from kschedx.advice.remedies.drains.manual import stuck_drain_check
+from kschedx.answers.assessed_with_use import assess_with_pod_metrics
+from kschedx.answers.change_fixes import search_change_fixes
 from kschedx.answers.limited import with_work_limit
 from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.answers.targets import find_node
@@ -20,11 +20,11 @@ from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, field, replace
 from kschedx.base.words import OnProgress, format_count, join_names, no_progress
 from kschedx.changes.detection.assess import assess
-from kschedx.changes.detection.card import answer_rows
+from kschedx.changes.detection.card import card_rows_with_grace_periods
 from kschedx.changes.detection.if_harmless import answer_outlook
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.drain.analysis import created_pods
-from kschedx.changes.scenarios.drain.description import describe
+from kschedx.changes.scenarios.drain.description import describe_drain
 from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION, DrainOptions
 from kschedx.changes.scenarios.drain.maintenance import (
     NODE_DOWNTIME_SECONDS,
@@ -37,7 +37,11 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.selectors import EXISTS, Selector
 from kschedx.model.api.webhooks import ValidatingWebhookConfiguration
 from kschedx.model.cluster.clock import Timing, format_duration
-from kschedx.model.cluster.mutations.addition import AdditionSource, additions_of, assumptions_on
+from kschedx.model.cluster.mutations.addition import (
+    AdditionSource,
+    additions_of,
+    describe_additions,
+)
 from kschedx.model.cluster.pools import pools_of
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -84,12 +88,12 @@ def simulate_drain(
         )
         return assess(maintenance)
 
-    result = assess_with_use(assess_in, snapshot, setup)
+    result = assess_with_pod_metrics(assess_in, snapshot, setup)
     report = drain_report(result, setup, plan)
     if not plan.fixes:
         return report
     plan.on_settled(report, Settled.ROWS)
-    return drain_with_fixes(report, result, fixes_of(result, wants_all=True))
+    return drain_with_fixes(report, result, search_change_fixes(result, wants_all=True))
 
 
 def drain_report(result: ChangeResult, setup: Setup, plan: DrainPlan) -> DrainReport:
@@ -100,7 +104,7 @@ def drain_report(result: ChangeResult, setup: Setup, plan: DrainPlan) -> DrainRe
     simulated = analysis.worst
     worst = analysis.run
     blockers = analysis.blockers
-    best_run = analysis.seen.best
+    best_run = analysis.compared_runs.best
     maintenance = simulated.maintenance
     nodes = maintenance.nodes
     outcome = analysis.outcome
@@ -115,9 +119,9 @@ def drain_report(result: ChangeResult, setup: Setup, plan: DrainPlan) -> DrainRe
         cause=summary.cause or result.assessment.reason,
         symptom=summary.symptom,
         effects=result.effects,
-        place=summary.place,
+        place=summary.stuck_workload,
         has_begun=not uncordoned_nodes,
-        rows=answer_rows(result, *setup.doubt_rows(maintenance.snapshot)),
+        rows=card_rows_with_grace_periods(result, *setup.doubt_rows(maintenance.snapshot)),
         outlook=answer_outlook(result),
         scheduler=setup.scheduler.name,
         version_assumed=setup.version_assumed,
@@ -126,10 +130,10 @@ def drain_report(result: ChangeResult, setup: Setup, plan: DrainPlan) -> DrainRe
         upgrade=_describe_replacement(plan.replacement) if plan.replacement is not None else "",
         outcome=outcome,
         worst=worst,
-        best=None if best_run is None else describe(best_run),
+        best=None if best_run is None else describe_drain(best_run),
         search=result.search,
         assumptions=tuple(_assumptions(plan, simulated)),
-        blocking_budgets=tuple(sorted(blockers.pods if blockers else ())),
+        blocking_budgets=tuple(sorted(blockers.pod_by_budget if blockers else ())),
         operators=simulated.operators.names,
     )
 
@@ -149,7 +153,7 @@ def drain_with_fixes(report: DrainReport, result: ChangeResult, fixes: ChangeFix
     if missing_flags and not (fixes.items or flags_suffice):
         hint = f"To see what happens then, add {' '.join(missing_flags)} to this command."
         return replace(report, outlook=f"{report.outlook} {hint}", avoid=fixes.avoid)
-    check = fixes.or_check(last_check(blockers.with_options)).check
+    check = fixes.with_check_if_empty(stuck_drain_check(blockers.with_options)).check
     return replace(
         report,
         fixes=fixes.items,
@@ -225,7 +229,7 @@ def _assumptions(plan: DrainPlan, simulated: SimulatedMaintenance) -> Iterator[s
         )
     if broken := set(map(str, simulated.broken_workloads)):
         yield f"new pods of {join_names(sorted(broken))} do not become Ready, as those of today"
-    yield from assumptions_on(created_pods(simulated), assumed=True)
+    yield from describe_additions(created_pods(simulated), assumed=True)
     pods = created_pods(simulated)
     if any(addition.source is AdditionSource.POD for pod in pods for addition in additions_of(pod)):
         yield "new pods get what admission has added to the newest pod of their workload"

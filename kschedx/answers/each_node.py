@@ -14,15 +14,15 @@ from typing import Final, TypeVar
 from kschedx.answers.drain import DrainPlan
 from kschedx.answers.failure import FailurePlan, failure_of_nodes
 from kschedx.answers.fragile import (
-    about_drains,
-    about_failures,
-    by_workload,
+    closing_sentences,
     doubt_rows,
     leading_verdict,
-    outlook_on,
+    summarize_drains,
+    summarize_failures,
+    worst_by_workload,
 )
 from kschedx.answers.known_cases import KnownCases
-from kschedx.answers.node_cases import Case, SimulatedCase, identity_of
+from kschedx.answers.node_cases import Case, SimulatedCase, entry_key
 from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.base.errors import KschedxError
 from kschedx.base.parallel import ParallelMap, map_sequentially
@@ -38,7 +38,7 @@ from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.settled import OnSettled, Settled, ignore_unfinished
 from kschedx.output.reports.what_if import FragileWorkload, NodeCase, NodeCaseList
 from kschedx.replay.simulate.control_plane import ControlPlane
-from kschedx.replay.simulate.effect import worst_of_each
+from kschedx.replay.simulate.effect import worst_per_workload
 
 T = TypeVar("T")
 
@@ -47,8 +47,8 @@ EACH_NODE: Final = "node"
 _MIN_NODES_FOR_PARALLEL: Final = 40
 
 
-class EachCase(Record, dict=True):
-    """Simulates one case after the other in a cluster. Call `drains` or `failures`."""
+class CaseRunner(Record, dict=True):
+    """Simulates cases one by one in a cluster. Call `simulate_drains` or `simulate_failures`."""
 
     snapshot: Snapshot
     setup: Setup
@@ -60,7 +60,7 @@ class EachCase(Record, dict=True):
     on_settled: OnSettled[NodeCaseList] = ignore_unfinished
     """A callback that gets the report before the search for fixes, to show it early."""
 
-    def drains(self, plan: DrainPlan) -> NodeCaseList:
+    def simulate_drains(self, plan: DrainPlan) -> NodeCaseList:
         """Simulate the drain of each node on its own."""
         drain = partial(
             Maintenance,
@@ -76,13 +76,13 @@ class EachCase(Record, dict=True):
         report = self._build_report(results, "drain")
         report = replace(
             report,
-            prediction=about_drains(report.workloads, results, flags),
+            prediction=summarize_drains(report.workloads, results, flags),
             missing_flags=tuple(flags),
             leading_verdict=leading_verdict(report.workloads, results) if flags else None,
         )
         return self._add_causes_and_fixes(report, cases, with_fixes=plan.fixes)
 
-    def failures(self, each: str | None, plan: FailurePlan) -> NodeCaseList:
+    def simulate_failures(self, each: str | None, plan: FailurePlan) -> NodeCaseList:
         """Simulate the failure of each node, or of each group of nodes with the same label value.
 
         `each` is the value of --each: "node", or the key of a label. None means each node, and
@@ -104,7 +104,7 @@ class EachCase(Record, dict=True):
         results = self._simulate_cases(cases, "failures")
         report = self._build_report(results, "loss")
         report = replace(
-            report, prediction=about_failures(report.workloads, results), label=label or ""
+            report, prediction=summarize_failures(report.workloads, results), label=label or ""
         )
         return self._add_causes_and_fixes(report, cases, with_fixes=plan.fixes)
 
@@ -143,7 +143,7 @@ class EachCase(Record, dict=True):
 
         simulate(known.first_to_simulate(cases))
         for case in cases:
-            if case.key not in results and (result := known.result_of(case)):
+            if case.key not in results and (result := known.derive_result(case)):
                 results[case.key] = result
         if remaining := [case for case in cases if case.key not in results]:
             simulate(remaining)
@@ -174,10 +174,10 @@ class EachCase(Record, dict=True):
             outcome=cases[0].outcome,
             assessment=Assessment.across([case.assessment for case in cases]),
             rows=(*doubt_rows(results), *self.setup.doubt_rows(self.snapshot)),
-            outlook=outlook_on(results, noun),
-            effects=worst_of_each(effect for case in cases for effect in case.effects),
+            outlook=closing_sentences(results, noun),
+            effects=worst_per_workload(effect for case in cases for effect in case.effects),
             cases=tuple(cases),
-            workloads=by_workload(results),
+            workloads=worst_by_workload(results),
             noun=noun,
         )
 
@@ -193,12 +193,12 @@ class EachCase(Record, dict=True):
                 entries_by_case.setdefault((entry.domain, entry.cases[0]), []).append(entry)
 
         def complete(case: Case) -> list[FragileWorkload]:
-            return case.completed(entries_by_case[case.key], with_fixes=with_fixes)
+            return case.add_causes_and_fixes(entries_by_case[case.key], with_fixes=with_fixes)
 
         needed_cases = [case for case in cases if case.key in entries_by_case]
         results = self._map_cases(complete, needed_cases, "fixes")
-        completed = {identity_of(entry): entry for entries in results for entry in entries}
-        workloads = tuple(completed.get(identity_of(entry), entry) for entry in report.workloads)
+        completed = {entry_key(entry): entry for entries in results for entry in entries}
+        workloads = tuple(completed.get(entry_key(entry), entry) for entry in report.workloads)
         return replace(report, workloads=workloads)
 
 

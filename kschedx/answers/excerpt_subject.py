@@ -27,9 +27,9 @@ from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.model.cluster.units import Unit
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.cluster.workload import refused_workloads
-from kschedx.model.cluster.workload_progress import obstacle_of, waits_for_first_pod
+from kschedx.model.cluster.workload_progress import describe_node_obstacle, waits_for_first_pod
 from kschedx.model.snapshot import unknown_fields as unknown
-from kschedx.model.snapshot.kinds import APPLIED
+from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.output.reports.why import WhyReport
 
@@ -39,7 +39,7 @@ _NEARLY_FULL: Final = 0.1
 """A node is nearly full if less than this share of its CPU or memory is free."""
 
 
-def only_subject(pods: Sequence[Pod], snapshot: Snapshot, namespace: str | None) -> str | None:
+def guess_target(pods: Sequence[Pod], snapshot: Snapshot, namespace: str | None) -> str | None:
     """Return the one object that an excerpt is about, such as "pod/shop/web-1".
 
     In order of preference, that is a Pending pod, a workload whose pods cannot be created, any
@@ -53,7 +53,7 @@ def only_subject(pods: Sequence[Pod], snapshot: Snapshot, namespace: str | None)
         # A refused workload that does not own the pod is a second problem.
         has_other_problem = any(not _is_among(workload, owners) for workload in refused)
         return None if has_other_problem else _target_if_single(candidates)
-    workloads = (item for kind in APPLIED for item in snapshot.all(kind).values())
+    workloads = (item for kind in APPLIED_WORKLOADS for item in snapshot.all(kind).values())
     top_level = [workload for workload in workloads if not controller_chain(workload, snapshot)]
     first_claim = _unbound_claims(snapshot, namespace)[:1]
     for items in (refused, top_level, first_claim):
@@ -79,7 +79,7 @@ def _unbound_claims(snapshot: Snapshot, namespace: str | None) -> list[Persisten
 def with_rest_of_excerpt(
     report: WhyReport, target: str | None, namespace: str | None, cluster: ClusterView
 ) -> WhyReport:
-    """Add notes on what else is Pending beside `target`, the result of `only_subject`.
+    """Add notes on what else is Pending beside `target`, the result of `guess_target`.
 
     If the report found nothing that waits, suggest what to paste next, and without a target
     describe the state of the nodes.
@@ -105,7 +105,7 @@ def _with_node_states(report: WhyReport, cluster: ClusterView) -> WhyReport:
     If every node has such a problem, the first note goes into the report's opening sentence.
     """
     nodes = cluster.snapshot.all(Node)
-    obstacles = {node.name: obstacle_of(node, cluster) for node in nodes.values()}
+    obstacles = {node.name: describe_node_obstacle(node, cluster) for node in nodes.values()}
     # Faulty, cordoned and tainted nodes come before those that are merely full.
     nodes_by_state: dict[str, list[str]] = {}
     for name in sorted(obstacles, key=lambda node_name: not obstacles[node_name]):

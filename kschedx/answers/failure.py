@@ -8,8 +8,8 @@ within its PodDisruptionBudget and gets its other pods back.
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from kschedx.answers.assessed_with_use import assess_with_use
-from kschedx.answers.change_fixes import fixes_of
+from kschedx.answers.assessed_with_use import assess_with_pod_metrics
+from kschedx.answers.change_fixes import search_change_fixes
 from kschedx.answers.limited import with_work_limit
 from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.answers.targets import find_node
@@ -17,7 +17,7 @@ from kschedx.answers.upgrade import describe_timing
 from kschedx.base.record import Record, replace
 from kschedx.base.words import format_count, inflect, noun_and_names
 from kschedx.changes.detection.assess import assess
-from kschedx.changes.detection.card import answer_rows
+from kschedx.changes.detection.card import card_rows_with_grace_periods
 from kschedx.changes.detection.if_harmless import answer_outlook
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.failure import Failure, SimulatedFailure
@@ -70,7 +70,7 @@ def simulate_failure(
     def assess_in(cluster: Snapshot) -> ChangeResult:
         return assess(failure_of_nodes(control_plane_of(setup, cluster), cluster, nodes, plan))
 
-    result = assess_with_use(assess_in, snapshot, setup)
+    result = assess_with_pod_metrics(assess_in, snapshot, setup)
     run = result.worst
     effects = result.effects
     assessment = result.assessment
@@ -86,7 +86,7 @@ def simulate_failure(
             "keep a Ready pod, and get its others back"
         ),
         cause=assessment.reason,
-        rows=answer_rows(
+        rows=card_rows_with_grace_periods(
             result,
             *_note_rows(run, has_order_warning=result.is_one_of_many),
             *setup.doubt_rows(snapshot),
@@ -97,13 +97,13 @@ def simulate_failure(
         search=result.search,
         nodes=nodes,
         out_of_service=plan.out_of_service,
-        down=tuple(down.workload for down in run.down),
+        down=tuple(down.workload for down in run.down_workloads),
         broken_budgets=tuple(sorted(set(run.below_budget.values()))),
     )
     if not plan.fixes:
         return report
     plan.on_settled(report, Settled.ROWS)
-    fixes = fixes_of(result, wants_all=plan.all_fixes)
+    fixes = search_change_fixes(result, wants_all=plan.all_fixes)
     return replace(report, fixes=fixes.items, rejected_fixes=fixes.rejected)
 
 
@@ -156,7 +156,7 @@ def _note_rows(run: SimulatedFailure, *, has_order_warning: bool) -> Iterator[Ro
             is_detail=has_order_warning,
         )
     # No kubelet confirms that these pods have stopped, so they keep their names and disks.
-    if stuck := run.held_pods:
+    if stuck := run.pods_blocking_replacements:
         pods = inflect(
             len(stuck), f"{name_pods(stuck, run.world)} stays", f"{len(stuck)} pods stay"
         )
@@ -172,7 +172,7 @@ def _outlook_sentences(run: SimulatedFailure, step: FailNodes) -> Iterator[str]:
     nodes = inflect(len(step.names), "that node", f"those {len(step.names)} nodes")
     yield f"{format_count(lost, 'pod')} {inflect(lost, 'is', 'are')} on {nodes}."
     if seconds := max((event.at for event in events if event.code == "ready"), default=0):
-        assumed = run.world.timing.assumed_start
+        assumed = run.world.timing.start_time_caveat
         yield f"The last new pod is Ready after about {format_roughly(seconds)} {assumed}."
 
 

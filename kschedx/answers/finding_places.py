@@ -3,8 +3,8 @@
 A finding is about a rendered object, but the wrong value may come from a Helm values file or a
 kustomize patch. For example, a CPU request that is too large should point at `cpu: 64` in
 `values.yaml`. This module finds such lines for a finding's field and for its fixes. An "address" is
-the path of a field as a tuple of keys and indexes, and a `Wish` holds the patches that a fix wants
-applied to rendered objects.
+the path of a field as a tuple of keys and indexes, and a `WantedChanges` holds the patches that a
+fix wants applied to rendered objects.
 """
 
 from __future__ import annotations
@@ -22,8 +22,14 @@ from kschedx.findings.findings import Finding
 from kschedx.model.api.json_patch import Operation, escape_key
 from kschedx.model.repository.builds import Name, PlainFiles
 from kschedx.model.repository.clusters import ClusterBuilds
-from kschedx.model.repository.origins import Edits, FilePlace, Origins, RenderedObject, find_subject
-from kschedx.model.repository.patches import Patcher, Wish
+from kschedx.model.repository.origins import (
+    FieldTracer,
+    FileEdits,
+    FilePlace,
+    RenderedObject,
+    find_rendered_object,
+)
+from kschedx.model.repository.patches import Patcher, WantedChanges
 from kschedx.model.repository.plain_values import ABSENT, format_scalar, scalar_addresses, value_in
 from kschedx.model.snapshot.files.field_path import Address, ManifestField
 from kschedx.model.snapshot.snapshot import Source
@@ -45,16 +51,16 @@ _MAX_LINES_TO_KEY: Final = 60
 class FindingPlaces:
     """Finds the source lines for the findings of one report, with a limit on all searches."""
 
-    def __init__(self, origins: Origins, patcher: Patcher, findings: Sequence[Finding]) -> None:
+    def __init__(self, origins: FieldTracer, patcher: Patcher, findings: Sequence[Finding]) -> None:
         self._origins = origins
         self._patcher = patcher
         self._findings = findings
         self._searches = 0
 
-    def placed(self, finding: Finding, cluster: ClusterBuilds) -> Finding:
+    def locate(self, finding: Finding, cluster: ClusterBuilds) -> Finding:
         """Return the finding with its field and its fixes pointing at source lines."""
         field = finding.field
-        if field and (subject := find_subject(cluster, Name(*field.object))):
+        if field and (subject := find_rendered_object(cluster, Name(*field.object))):
             field = self._locate_field(field, subject)
         # Clusters that share a source file each have a finding with this rule and place.
         cluster_count = sum(
@@ -72,7 +78,7 @@ class FindingPlaces:
 
     def _locate_field(self, field: ManifestField, subject: RenderedObject) -> ManifestField:
         """Return the field of a rendered object, moved to the source line that sets its value."""
-        build = subject.chain[0]
+        build = subject.build_chain[0]
         document = subject.item.value
         address = _changed_address(field, subject)
         if address != field.address:
@@ -93,7 +99,7 @@ class FindingPlaces:
 
         # No line was found, so point at the object, or else at the build that renders it.
         source = subject.item.source or build.source
-        source = replace(source, file=self._origins.repository.shown(source.file))
+        source = replace(source, file=self._origins.repository.display_path(source.file))
         text = f"{address[-1]}:{value_text}"
         template = "" if subject.item.source else subject.item.template
         return replace(
@@ -102,7 +108,7 @@ class FindingPlaces:
 
     def _find_parent_key(self, place: FilePlace, address: Address) -> FilePlace:
         """Return the nearest line above `place` with the last key of `address`; else `place`."""
-        text_above = self._origins.text(place.file, {})[: place.start]
+        text_above = self._origins.file_text(place.file, {})[: place.start]
         matches = list(re.finditer(rf"(?m)^[ -]*{re.escape(str(address[-1]))}:", text_above))
         if not matches:
             return place
@@ -126,7 +132,9 @@ class FindingPlaces:
             indentation = len(before) - len(before.lstrip())
             before = f"{' ' * min(indentation, _MAX_SHOWN)}... "
         text = f"{key}{value_text[1:]}{closing_quote}" if value_text else key.rstrip(" \"'")
-        source = Source(self._origins.repository.shown(place.file), place.line, key_start + 1)
+        source = Source(
+            self._origins.repository.display_path(place.file), place.line, key_start + 1
+        )
         return replace(
             field, place=source, template="", before=before, text=text, after="", line=place.line
         )
@@ -139,14 +147,14 @@ class FindingPlaces:
         """
         if not any(row.label is Label.IN_GIT and row.lines for row in fix.notes):
             return fix
-        wish = replace(wish_of(fix, cluster, self._findings), users=cluster_count)
+        wish = replace(wish_of(fix, cluster, self._findings), cluster_count=cluster_count)
         if not wish.patches or any(_is_as_written(subject) for subject, _ in wish.patches):
             return fix
         self._searches += 1
         if self._searches > _MAX_SEARCHES or not (edits := self._patcher.edits_for(wish, {})):
             return fix
         locations = [
-            f"{self._origins.repository.shown(file)}:{self._first_changed_line(file, edits)}"
+            f"{self._origins.repository.display_path(file)}:{self._first_changed_line(file, edits)}"
             for file in edits
         ]
         notes = [Row(Label.IN_GIT, f"change {join_all(locations)}")]
@@ -157,10 +165,10 @@ class FindingPlaces:
                 notes.append(replace(row, is_detail=False))
         return replace(fix, notes=tuple(notes))
 
-    def _first_changed_line(self, file: str, edits: Edits) -> int:
+    def _first_changed_line(self, file: str, edits: FileEdits) -> int:
         """Return the number of the first line that the edits change; the last if they append."""
-        old_lines = self._origins.text(file, {}).splitlines()
-        new_lines = self._origins.text(file, edits).splitlines()
+        old_lines = self._origins.file_text(file, {}).splitlines()
+        new_lines = self._origins.file_text(file, edits).splitlines()
         for number, (old, new) in enumerate(zip(old_lines, new_lines, strict=False), start=1):
             if old != new:
                 return number
@@ -205,11 +213,11 @@ def _enclosing_group(address: Address) -> Address:
 
 def _is_as_written(subject: RenderedObject) -> bool:
     """Return whether the object comes from a plain manifest that no tool renders."""
-    build = subject.chain[0]
+    build = subject.build_chain[0]
     return isinstance(build, PlainFiles) and build.is_as_written
 
 
-def wish_of(fix: Fix, cluster: ClusterBuilds, findings: Sequence[Finding]) -> Wish:
+def wish_of(fix: Fix, cluster: ClusterBuilds, findings: Sequence[Finding]) -> WantedChanges:
     """Return the patches that a fix applies to the repository's rendered objects.
 
     The objects for which `findings` suggest the same patch become the wish's `companions`. An edit
@@ -217,7 +225,7 @@ def wish_of(fix: Fix, cluster: ClusterBuilds, findings: Sequence[Finding]) -> Wi
     """
     patches: dict[Name, tuple[RenderedObject, Sequence[Operation]]] = {}
     for step in fix.steps:
-        if subject := subject_of(step, cluster):
+        if subject := object_patched_by(step, cluster):
             _, earlier = patches.get(subject.item.name, (subject, ()))
             patches[subject.item.name] = subject, (*earlier, *_patch_of(step))
 
@@ -229,17 +237,21 @@ def wish_of(fix: Fix, cluster: ClusterBuilds, findings: Sequence[Finding]) -> Wi
     companions = frozenset(
         (target.kind.partition(".")[0], target.name) for target in targets if target
     )
-    return Wish(list(patches.values()), companions=companions)
+    return WantedChanges(list(patches.values()), companions=companions)
 
 
-def first_wish(
+def wish_of_first_fix(
     finding: Finding, cluster: ClusterBuilds, findings: Sequence[Finding]
-) -> Wish | None:
+) -> WantedChanges | None:
     """Return the patches of a finding's first fix; None if that fix needs more than patches."""
     fix = finding.fixes[0]
     field = finding.field
     # A manual fix has no patch, but the finding may say which keys to set or remove.
-    if finding.correction and field and (subject := find_subject(cluster, Name(*field.object))):
+    if (
+        finding.correction
+        and field
+        and (subject := find_rendered_object(cluster, Name(*field.object)))
+    ):
         parent = "".join(f"/{escape_key(str(step))}" for step in field.address[:-1])
         operations: list[Operation] = []
         for key, value in finding.correction:
@@ -252,17 +264,19 @@ def first_wish(
             for other in findings
             if other.correction == finding.correction
         )
-        return Wish([(subject, operations)], companions=companions)
-    is_only_patches = fix.steps and all(subject_of(step, cluster) for step in fix.steps)
+        return WantedChanges([(subject, operations)], companions=companions)
+    is_only_patches = fix.steps and all(object_patched_by(step, cluster) for step in fix.steps)
     return wish_of(fix, cluster, findings) if is_only_patches else None
 
 
-def subject_of(step: Step, cluster: ClusterBuilds) -> RenderedObject | None:
+def object_patched_by(step: Step, cluster: ClusterBuilds) -> RenderedObject | None:
     """Return the object of the repository that a step patches; None if it does something else."""
     target = step.target
     if not (target and _patch_of(step)):
         return None
-    return find_subject(cluster, Name(target.kind.partition(".")[0], target.namespace, target.name))
+    return find_rendered_object(
+        cluster, Name(target.kind.partition(".")[0], target.namespace, target.name)
+    )
 
 
 def _patch_of(step: Step) -> Sequence[Operation]:

@@ -11,10 +11,14 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from kschedx.answers.node_cases import SimulatedCase, identity_of
+from kschedx.answers.node_cases import SimulatedCase, entry_key
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_all, join_few_names
-from kschedx.changes.verdicts.assessment import Assessment, counted_verdicts, if_doubts_are_harmless
+from kschedx.changes.verdicts.assessment import (
+    Assessment,
+    describe_verdict_counts,
+    if_doubts_are_harmless,
+)
 from kschedx.changes.verdicts.fragility import Fragility
 from kschedx.changes.verdicts.risk import RiskCode, Verdict
 from kschedx.diagnosis.rows.row import Label, Row
@@ -24,7 +28,7 @@ _MAX_DOUBTS: Final = 2
 """The most doubts, and the most assumptions, that are shown without --details."""
 
 
-def by_workload(results: Sequence[SimulatedCase]) -> tuple[FragileWorkload, ...]:
+def worst_by_workload(results: Sequence[SimulatedCase]) -> tuple[FragileWorkload, ...]:
     """Return one entry for each harmed workload, with the cases that are worst for it.
 
     The worst entries come first. If a node and a zone do the same harm, the node's case counts as
@@ -44,23 +48,25 @@ def by_workload(results: Sequence[SimulatedCase]) -> tuple[FragileWorkload, ...]
     worst_cases: dict[object, dict[str, None]] = {}  # each inner dict is an ordered set of names
     entries = sorted((entry for result in results for entry in result.workloads), key=display_key)
     for entry in sorted(entries, key=harm_key):
-        worst = worst_entries.setdefault(identity_of(entry), entry)
+        worst = worst_entries.setdefault(entry_key(entry), entry)
         if harm_key(entry) == harm_key(worst):
-            case_names = worst_cases.setdefault(identity_of(entry), {})
+            case_names = worst_cases.setdefault(entry_key(entry), {})
             case_names[entry.cases[0]] = None
     merged = (replace(entry, cases=tuple(worst_cases[key])) for key, entry in worst_entries.items())
     return tuple(sorted(merged, key=display_key))
 
 
-def about_failures(workloads: Sequence[FragileWorkload], results: Sequence[SimulatedCase]) -> str:
+def summarize_failures(
+    workloads: Sequence[FragileWorkload], results: Sequence[SimulatedCase]
+) -> str:
     """Return the opening words of the answer, such as "the loss of one node can ..."."""
     domains = " or ".join(dict.fromkeys(result.report.domain or "node" for result in results))
     if harm := _describe_harm(workloads):
         return f"the loss of one {domains} can {harm}"
-    return counted_verdicts((result.assessment.verdict for result in results), "failure")
+    return describe_verdict_counts((result.assessment.verdict for result in results), "failure")
 
 
-def about_drains(
+def summarize_drains(
     workloads: Sequence[FragileWorkload], results: Sequence[SimulatedCase], flags: Sequence[str]
 ) -> str:
     """Return the opening words of the answer on drains, such as "2 of 9 nodes cannot be drained".
@@ -73,7 +79,7 @@ def about_drains(
     if blocked_nodes:
         # All pods for which kubectl lacks the same flag are one reason.
         reasons = {
-            entry.risk.cause if entry.risk.code is RiskCode.REFUSED else identity_of(entry)
+            entry.risk.cause if entry.risk.code is RiskCode.REFUSED else entry_key(entry)
             for entry in blocking
         }
         verb = "cannot" if all(entry.risk.is_certain for entry in blocking) else "may not"
@@ -86,7 +92,7 @@ def about_drains(
     elif harm:
         text = f"the drain of one node can {harm}"
     else:
-        text = counted_verdicts((result.assessment.verdict for result in results), "drain")
+        text = describe_verdict_counts((result.assessment.verdict for result in results), "drain")
     # Missing flags are easy to add, so they come first only if nothing worse was found.
     if flags and _blocks_or_harms(workloads):
         return f"{text}. The command also needs {join_all(flags)}"
@@ -155,7 +161,7 @@ def doubt_rows(results: Sequence[SimulatedCase]) -> Iterator[Row]:
     yield from Assessment.across([result.assessment for result in results]).check_rows()
 
 
-def outlook_on(results: Sequence[SimulatedCase], noun: str) -> str:
+def closing_sentences(results: Sequence[SimulatedCase], noun: str) -> str:
     """Return the closing sentences: how the cases were tested, and which of them have no risk.
 
     `noun` is the word for one case: "drain" or "loss".

@@ -11,10 +11,10 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from kschedx.answers.replay import AllReplays, Explained
+from kschedx.answers.replay import AllReplays, ExplainedPod
 from kschedx.base.record import replace
-from kschedx.diagnosis.explain.reported.agreement import AgreementStatus, compare
-from kschedx.diagnosis.explain.shared_cause import autoscaler_reaction
+from kschedx.diagnosis.explain.reported.agreement import AgreementStatus, compare_with_recorded
+from kschedx.diagnosis.explain.shared_cause import autoscaler_reaction_key
 from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.node import Node
@@ -33,32 +33,34 @@ _MISSING_RIGHTS_NOTE: Final = (
 )
 
 
-def grouped_report(replays: AllReplays, explained: list[tuple[Pod, Explained]]) -> WhyReport:
+def grouped_report(replays: AllReplays, explained: list[tuple[Pod, ExplainedPod]]) -> WhyReport:
     """Build the report of the `why` command.
 
     Pods that are Pending for the same reasons form one group. The worst group comes first.
     """
     explanations = sorted(
-        (_merge_explanations(members, replays.snapshot) for members in groups_of(explained)),
+        (_merge_explanations(members, replays.snapshot) for members in group_by_reasons(explained)),
         key=_worst_first,
     )
     notes = list(dict.fromkeys(_sampling_notes(explained)))
     if explained and Node.__name__ in replays.snapshot.unread:
         notes.insert(0, Row(Label.UNSURE, _MISSING_RIGHTS_NOTE))
     return WhyReport(
-        scheduler=replays.schedulers,
+        scheduler=replays.scheduler_names,
         version_assumed=replays.version_assumed,
         explanations=tuple(explanations),
         note_rows=tuple(notes),
     )
 
 
-def groups_of(explained: Iterable[tuple[Pod, Explained]]) -> list[list[tuple[Pod, Explained]]]:
+def group_by_reasons(
+    explained: Iterable[tuple[Pod, ExplainedPod]],
+) -> list[list[tuple[Pod, ExplainedPod]]]:
     """Group the pods that are Pending for the same reasons.
 
     Each group is sorted by the pods' keys.
     """
-    groups: dict[object, list[tuple[Pod, Explained]]] = {}
+    groups: dict[object, list[tuple[Pod, ExplainedPod]]] = {}
     for pod, result in explained:
         groups.setdefault(grouping_key(result.explanation), []).append((pod, result))
     return [sorted(members, key=lambda member: member[0].key) for members in groups.values()]
@@ -77,11 +79,11 @@ def grouping_key(explanation: Explanation) -> object:
         ),
         explanation.preemption.verdict if explanation.preemption is not None else None,
         explanation.recorded.reasons if explanation.recorded is not None else None,
-        autoscaler_reaction(explanation.scale_up),
+        autoscaler_reaction_key(explanation.scale_up),
     )
 
 
-def _sampling_notes(explained: Iterable[tuple[Pod, Explained]]) -> Iterator[Row]:
+def _sampling_notes(explained: Iterable[tuple[Pod, ExplainedPod]]) -> Iterator[Row]:
     """Yield a note for each pod whose node is chosen from only a sample of the fitting nodes.
 
     The scheduler stops searching once it has found enough nodes to score.
@@ -98,7 +100,7 @@ def _sampling_notes(explained: Iterable[tuple[Pod, Explained]]) -> Iterator[Row]
             )
 
 
-def _merge_explanations(members: list[tuple[Pod, Explained]], snapshot: Snapshot) -> Explanation:
+def _merge_explanations(members: list[tuple[Pod, ExplainedPod]], snapshot: Snapshot) -> Explanation:
     """Return one combined explanation for pods that are Pending for the same reasons."""
     _, first_result = members[0]
     explanation = first_result.explanation
@@ -108,7 +110,7 @@ def _merge_explanations(members: list[tuple[Pod, Explained]], snapshot: Snapshot
         return replace(explanation, pods=pods, owners=owners)
     # An agreement says whether the replay matches the message that the real scheduler recorded on a
     # pod. Each pod has its own message, so the group counts how many of them agree.
-    compared = [compare(pod, result.replayed) for pod, result in members]
+    compared = [compare_with_recorded(pod, result.replayed) for pod, result in members]
     counts = Counter(agreement.status for agreement in compared)
     return replace(
         explanation,

@@ -10,7 +10,7 @@ from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from kschedx.advice.fix import Fix
-from kschedx.advice.pipeline import only_fix
+from kschedx.advice.pipeline import single_manual_fix
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import format_all_nodes, format_count, inflect, join_few_names
@@ -72,7 +72,7 @@ def with_incidents(rows: Sequence[OverviewRow], cluster: ClusterView) -> list[Ov
 
 def _join_rows(rows: Sequence[OverviewRow], key: _IncidentKey) -> OverviewRow:
     """Return one row for all rows of an incident, with a reason that is true of them all."""
-    row = OverviewRow.joined(rows)
+    row = OverviewRow.merged(rows)
     incident = key.incident
     if isinstance(outage := key.variant, _Outage):
         row = replace(row, reason=outage.reason, fix_for_all=outage.repair)
@@ -98,7 +98,7 @@ def _common_reason(rows: Sequence[OverviewRow], incident: Incident) -> str:
 
 def _diagnoses(row: OverviewRow) -> list[ReportedDiagnosis]:
     """Return the diagnoses of a row's Pending pods, and that of its workload if it has one."""
-    of_workload = [row.faulty.diagnosis] if row.faulty else []
+    of_workload = [row.first_faulty.diagnosis] if row.first_faulty else []
     return [explanation.diagnosis for explanation in row.explanations] + of_workload
 
 
@@ -139,7 +139,7 @@ class _Outage(Record):
             names = f"{format_all_nodes(count)} of zone {self.zone}"
         elif self.pool:
             names = f"{count} nodes of pool {self.pool}"
-        return f"{names} {inflect(count, 'is', 'are')} {TROUBLES[self.taint].words}"
+        return f"{names} {inflect(count, 'is', 'are')} {TROUBLES[self.taint].description}"
 
     @property
     def incident(self) -> Incident:
@@ -147,7 +147,7 @@ class _Outage(Record):
             return Incident(
                 IncidentKind.NODES, self.pool or join_few_names(self.nodes), self.reason
             )
-        message = f"zone {self.zone} is {TROUBLES[self.taint].words}"
+        message = f"zone {self.zone} is {TROUBLES[self.taint].description}"
         return Incident(IncidentKind.ZONE, self.zone, message)
 
     @property
@@ -155,7 +155,7 @@ class _Outage(Record):
         """The manual fix that brings the nodes back."""
         nodes = inflect(len(self.nodes), "that node", "these nodes")
         action = TROUBLES[self.taint].remedy.format(nodes=nodes)
-        return only_fix(
+        return single_manual_fix(
             action, "the pods go on once the nodes have recovered", RemedyKind.OPEN_NODE
         )
 
@@ -260,7 +260,7 @@ class _IncidentFinder:
             event.involved_object.name for event in events if event.reason == SCALED_DOWN
         }
         gone_at = {
-            event.involved_object.name: event.seen_at
+            event.involved_object.name: event.last_seen_at
             for event in events
             if event.reason == MACHINE_GONE
         }

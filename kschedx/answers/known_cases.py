@@ -38,7 +38,7 @@ from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.effect import worst_first
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.other_pods import may_run_on
-from kschedx.replay.simulate.placing import find_ample_node, may_use
+from kschedx.replay.simulate.placing import find_node_with_alternatives, may_take_node
 from kschedx.replay.simulate.stopped_actors import runs_etcd
 from kschedx.replay.simulate.world import World
 
@@ -90,14 +90,14 @@ class KnownCases:
         )
         # Only the workloads of this node are affected, and each gets all its pods back.
         is_contained = all(
-            effect.owner in owners and not effect.is_short for effect in report.effects
+            effect.owner in owners and not effect.ends_with_fewer_pods for effect in report.effects
         )
         is_certain = not (assessment.doubts or result.missing_flags)
         if has_only_plain_outages and is_contained and is_certain:
             new_parts = parts.keys() - self._result_by_part.keys()
             self._result_by_part |= dict.fromkeys(new_parts, result)
 
-    def result_of(self, case: Case) -> SimulatedCase | None:
+    def derive_result(self, case: Case) -> SimulatedCase | None:
         """Return what the simulation of a case would show; None if it has to be simulated."""
         parts = self._parts(case.nodes, case.domain)
         if not parts or not parts.keys() <= self._result_by_part.keys():
@@ -164,7 +164,7 @@ class KnownCases:
         with free_of_charge():  # This does not count against the work limit.
             for cron_job in self._state.snapshot.all(CronJob).values():
                 pod = next_run_in(world, self._plane, cron_job).pod
-                usable = (node for node in self._cluster.nodes.values() if may_use(pod, node))
+                usable = (node for node in self._cluster.nodes.values() if may_take_node(pod, node))
                 # With two more nodes than rivals, one is left even after the case's node is gone.
                 fitting = list(islice(usable, self._max_rivals + 2))
                 if not cron_job.spec.suspend and 0 < len(fitting) <= self._max_rivals + 1:
@@ -179,7 +179,9 @@ class KnownCases:
         pods = store.pods_of_workload(top_owner)
         pod = pods[0].pod
         pod_keys = {live.key for live in pods}
-        keys_by_budget = (self._state.covered_keys(key) for key in self._state.budgets.of(pod))
+        keys_by_budget = (
+            self._state.covered_keys(key) for key in self._state.budgets.covering(pod)
+        )
 
         is_stable = (
             controller
@@ -202,7 +204,9 @@ class KnownCases:
             # A rule that spans nodes, such as a spread constraint, depends on where other pods go.
             if scheduler.reads_beyond_node(new_pod, cluster):
                 return False
-            return bool(find_ample_node(new_pod, cluster, scheduler, self._max_rivals + 1))
+            return bool(
+                find_node_with_alternatives(new_pod, cluster, scheduler, self._max_rivals + 1)
+            )
 
 
 def _may_run_on_any(pod: PodView, nodes: Sequence[NodeView]) -> bool:

@@ -35,7 +35,9 @@ _MAX_REPLAYED_NODES: Final = 2000
 """The most nodes that those scheduler runs may look at in total, not counting the first run."""
 
 
-def with_use_near(pods: Iterable[Pod], snapshot: Snapshot, setup: Setup) -> tuple[Snapshot, Setup]:
+def with_metrics_near(
+    pods: Iterable[Pod], snapshot: Snapshot, setup: Setup
+) -> tuple[Snapshot, Setup]:
     """Add the PodMetrics that concern those of `pods` for which the nodes lack CPU or memory.
 
     The returned `Setup` remembers the view of the cluster, so that it is not built again.
@@ -49,7 +51,7 @@ def with_use_near(pods: Iterable[Pod], snapshot: Snapshot, setup: Setup) -> tupl
     return snapshot, replace(setup, known_cluster=cluster.with_snapshot(snapshot))
 
 
-def with_use_after(
+def with_metrics_after_simulation(
     waiting: Sequence[Pod], end: ClusterView, snapshot: Snapshot, setup: Setup
 ) -> Snapshot:
     """Add the PodMetrics that concern the pods which a simulation leaves without CPU or memory.
@@ -71,11 +73,11 @@ def _real_pod(pod: Pod, end: Snapshot, snapshot: Snapshot) -> Pod | None:
     return snapshot.get(Pod, pod.key) or next(iter(running_replicas(pod, end)), None)
 
 
-def with_use_to_save(snapshot: Snapshot, setup: Setup) -> Snapshot:
+def with_metrics_to_save(snapshot: Snapshot, setup: Setup) -> Snapshot:
     """Add the PodMetrics of all pods for a snapshot file; in a large cluster, what `why` reads."""
     pods = snapshot.all(Pod).values()
     if len(pods) > MAX_PODS:
-        with_metrics, _ = with_use_near(pods, snapshot, setup)
+        with_metrics, _ = with_metrics_near(pods, snapshot, setup)
         return with_metrics
     return _with_metrics([MetricsQuery(snapshot.only_namespace or "")], snapshot, setup)
 
@@ -124,8 +126,8 @@ def _closest_nodes(pod: Pod, cluster: ClusterView, setup: Setup) -> list[str]:
     shortage = Evidence(attempt, cluster).shortage
     if shortage is None:
         return []
-    nodes = dict.fromkeys((shortage.closest, *shortage.near_nodes))
-    return [node for node in nodes if shortage.lacks(node).keys() & {CPU, MEMORY}]
+    nodes = dict.fromkeys((shortage.closest_node, *shortage.near_nodes))
+    return [node for node in nodes if shortage.lacking_on(node).keys() & {CPU, MEMORY}]
 
 
 class _Namespace:

@@ -102,7 +102,7 @@ def find_maximum(
     return _Search(snapshot, question, setup, rollout_only).report()
 
 
-def largest(
+def bisect_largest(
     works: Callable[[int], bool],
     low: int,
     high: int,
@@ -342,12 +342,12 @@ class _Search(Record, dict=True):
         low = max([0, *(steps for steps in self._probes if steps < high)])
         # Without evictions, first try the top of the range: the highest value that may still work.
         guesses = self._guesses if may_evict else lambda: [high - 1]
-        highest = largest(seems_to_work, low, high, guesses)
+        highest = bisect_largest(seems_to_work, low, high, guesses)
         if not highest or works(highest):
             return highest
         # The value fails in another order of events, so search below it with full reports.
         current_value_works = 0 < self._start < highest and works(self._start)
-        return largest(works, self._start if current_value_works else 0, highest)
+        return bisect_largest(works, self._start if current_value_works else 0, highest)
 
     def report(self) -> MaximumReport:
         """Search for both maximums, and return the answer."""

@@ -17,9 +17,9 @@ from kschedx.answers.failure import outcome_of_failure
 from kschedx.answers.limited import work_limit_for
 from kschedx.base.record import Record, replace
 from kschedx.changes.detection.assess import assess
-from kschedx.changes.detection.detectors.availability import explained
+from kschedx.changes.detection.detectors.availability import explain_loss
 from kschedx.changes.detection.fragility import fragility_of
-from kschedx.changes.detection.grace_periods import grace_rows
+from kschedx.changes.detection.grace_periods import grace_period_rows
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
 from kschedx.changes.scenarios.drain.blocked_pods import refusal_without_option
 from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION, BlockReason, UnevictedPod
@@ -64,7 +64,9 @@ class Case(Record):
             # Without some budgets, only what else blocks the drain is of interest, so further
             # orders of events need not be sampled.
             has_all_budgets = scenario.snapshot is self.scenario.snapshot
-            result = assess(scenario, AssessmentOptions(explains=1, samples=has_all_budgets))
+            result = assess(
+                scenario, AssessmentOptions(max_explained_losses=1, samples=has_all_budgets)
+            )
             yield result
             next_stage = _without_first_blocker(result)
             if next_stage is None:
@@ -88,27 +90,27 @@ class Case(Record):
                 informative[0].assessment,
                 entries,
                 frozenset(flags),
-                tuple(grace_rows(informative[0])),
-                informative[0].ends_well,
+                tuple(grace_period_rows(informative[0])),
+                informative[0].is_ok_but_for_doubts,
             )
 
-    def completed(
+    def add_causes_and_fixes(
         self, wanted: Sequence[FragileWorkload], *, with_fixes: bool
     ) -> list[FragileWorkload]:
         """Return the `wanted` entries with their causes and first fixes, by simulating again."""
-        entries = {identity_of(entry): entry for entry in wanted}
+        entries = {entry_key(entry): entry for entry in wanted}
         remaining_keys = set(entries)
         fix_for_all_blockers = None
         informative_stages = (stage for stage in self.stages() if not _routine_refusals(stage))
         for stage in informative_stages:
             for entry, risk in self._fragile_workloads(stage):
-                key = identity_of(entry)
+                key = entry_key(entry)
                 blocks = entry.fragility is Fragility.BLOCKS
                 if key not in remaining_keys or entry.fragility is not entries[key].fragility:
                     continue
                 remaining_keys.remove(key)
                 with work_limit_for(self.scenario.snapshot).applied():
-                    risk_with_cause = entry.risk if risk.cause else explained(entry.risk, stage)
+                    risk_with_cause = entry.risk if risk.cause else explain_loss(entry.risk, stage)
                     fix = fix_for_all_blockers if blocks else None
                     if with_fixes and fix is None:
                         fix = first_fix(stage, risk)
@@ -148,7 +150,9 @@ class Case(Record):
         else:
             outcome = change_outcome(assessment)
             summary = result.drain_summary
-            cause = ": ".join(filter(None, (summary.place, summary.reason or assessment.reason)))
+            cause = ": ".join(
+                filter(None, (summary.stuck_workload, summary.reason or assessment.reason))
+            )
             if outcome is ChangeOutcome.COMPLETES and assessment.risks:
                 cause = assessment.risks[0].clause
             # Without the node's name, the same cause reads the same in all cases.
@@ -174,7 +178,7 @@ class SimulatedCase(Record):
     """Whether the verdict would be OK, were it not for something that could not be checked."""
 
 
-def identity_of(entry: FragileWorkload) -> object:
+def entry_key(entry: FragileWorkload) -> object:
     """Return a key for what an entry is about: a workload, or something like the control plane."""
     return entry.risk.workload or entry.risk.clause
 

@@ -130,7 +130,7 @@ class _Ranking:
         pods, and the age of the youngest pod.
         """
         # Such a row is about a workload itself, for example one whose pods cannot be created.
-        if (workload := row.faulty) is not None:
+        if (workload := row.first_faulty) is not None:
             is_down = not self._has_ready_pod(workload.namespace, workload.kind, workload.name)
             signs = -1 if is_down and _is_service(workload.kind) else 0
             identity = ObjectIdentity(workload.kind, workload.namespace, workload.name)

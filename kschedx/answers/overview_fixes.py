@@ -31,7 +31,7 @@ _URGENT_ROWS: Final = 3
 """The number of rows that get a fix."""
 
 
-def with_fixes(report: WhyReport, replays: AllReplays, answer_for: AnswerFor) -> WhyReport:
+def with_overview_fixes(report: WhyReport, replays: AllReplays, answer_for: AnswerFor) -> WhyReport:
     """Return the report with fixes in its overview, or with the full answer for an only cause."""
     first, *others = report.overview
     is_only_cause = not (others or report.names_namespace) and _has_answer(first, replays)
@@ -71,7 +71,9 @@ def _with_fix(row: OverviewRow, full_answer: WhyReport, replays: AllReplays) -> 
     """
     # A workload whose pods cannot be created may also have Pending pods. Their fixes come first in
     # the full answer, but belong to another row.
-    creation_fixes = full_answer.creation_fixes if row.faulty and not row.explanations else None
+    creation_fixes = (
+        full_answer.creation_fixes if row.first_faulty and not row.explanations else None
+    )
     if creation_fixes and creation_fixes.items:
         fixes: Sequence[Fix] = creation_fixes.items
     else:

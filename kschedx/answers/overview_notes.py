@@ -16,7 +16,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.health import Fault, fault_of
 from kschedx.model.cluster.held_nodes import HeldNode, held_nodes
 from kschedx.model.cluster.printed_commands import kschedx
-from kschedx.model.cluster.workload_progress import unready
+from kschedx.model.cluster.workload_progress import started_unready_pods
 from kschedx.model.snapshot.snapshot import Snapshot
 
 _MAX_ROWS: Final = 3
@@ -25,7 +25,7 @@ _MAX_ROWS: Final = 3
 
 def crashing_pods(pods: Sequence[Pod], replays: AllReplays) -> Iterator[tuple[str, Fault]]:
     """Yield the key and the fault of each started pod that crashes."""
-    for pod in unready(pods):
+    for pod in started_unready_pods(pods):
         if (fault := fault_of(pod, replays.any_cluster)) and fault.container:
             yield pod.key, fault
 

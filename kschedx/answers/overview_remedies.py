@@ -16,11 +16,11 @@ from kschedx.advice.problems.shared_pods import SharedProblem
 from kschedx.advice.remedies.diagnosis_steps.proposals import Proposals
 from kschedx.answers.replay import AllReplays
 from kschedx.base.record import replace
-from kschedx.diagnosis.explain.forecasts.outlook import outlook_of
+from kschedx.diagnosis.explain.forecasts.outlook import simulated_outlook
 from kschedx.diagnosis.explain.investigation import investigate
 from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.rows.evictions import eviction_rows
-from kschedx.diagnosis.rows.outcomes import scheduled_pods
+from kschedx.diagnosis.rows.outcomes import describe_scheduled_pods
 from kschedx.diagnosis.rows.row import Label
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.node_kinds import is_one_computer
@@ -49,7 +49,7 @@ def with_placed_count(row: OverviewRow, replays: AllReplays) -> OverviewRow:
     outcome = _simulate((), pods_of_row(row, replays.snapshot), replays)
     if outcome is None or outcome.not_checked or outcome.placed == outcome.waiting:
         return row
-    reason = f"each pod fits alone, but {scheduled_pods(outcome)}"
+    reason = f"each pod fits alone, but {describe_scheduled_pods(outcome)}"
     return replace(row, placed_count=outcome.placed, reason=reason)
 
 
@@ -68,7 +68,9 @@ def _with_remedy(row: OverviewRow, replays: AllReplays) -> OverviewRow:
         # Partial input, such as pasted text, allows no simulation. Only manual advice is possible.
         investigation = investigate(replays.of(pods[0]).evidence(pods[0]))
         manual_steps = Proposals(investigation).manual_steps
-        fixes = advise(ManualProblem([step for step in manual_steps if not step.saves_input]))
+        fixes = advise(
+            ManualProblem([step for step in manual_steps if not step.asks_for_more_input])
+        )
         return replace(row, fix_for_all=next(iter(fixes.items), None))
     shortage = explanation.lacking_room
     scale_up = explanation.scale_up
@@ -105,7 +107,7 @@ def _forecast(row: OverviewRow, pods: Sequence[Pod], replays: AllReplays) -> For
         and len(row.owners) <= 1
     )
     outcome = _simulate((), pods, replays) if workload_outcome and not stops_later else None
-    if outcome is None or (outlook := outlook_of(outcome)) is None:
+    if outcome is None or (outlook := simulated_outlook(outcome)) is None:
         # To save time, an overview's explanations may have been made without their rows.
         if not explanation.diagnosis.rows:
             pod = replays.snapshot.all(Pod)[explanation.pod.key]

@@ -15,7 +15,12 @@ from kschedx.answers.limited import with_work_limit
 from kschedx.answers.replay import AllReplays
 from kschedx.answers.resource_pods import find_resource
 from kschedx.answers.setup import Setup
-from kschedx.answers.targets import GROUP_KINDS, find_named, find_target, kind_meant
+from kschedx.answers.targets import (
+    GROUP_KINDS,
+    find_object_by_name,
+    find_target,
+    kind_named_in_target,
+)
 from kschedx.answers.why import WhyQuestion
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
@@ -55,12 +60,12 @@ def why_group_or_queue(
     except KschedxError:
         return None  # The ordinary `why` looks among Kueue's jobs too, and else reports the error.
     name = question.target.partition("/")[2]
-    kind = kind_meant(snapshot, question.target, question.namespace)
+    kind = kind_named_in_target(snapshot, question.target, question.namespace)
     if kind is not None and kind.source in GROUP_KINDS:
         namespace = question.namespace
         if "/" in name:  # The target is "KIND/NAMESPACE/NAME".
             namespace, _, name = name.partition("/")
-        item = find_named(snapshot, kind, name, namespace)
+        item = find_object_by_name(snapshot, kind, name, namespace)
         return _why_named(item, question, _Session.of(snapshot, setup, on_progress))
     return _why_pod_in_group(snapshot, question.target, question, setup, on_progress)
 
@@ -143,16 +148,16 @@ def _why_group(
     if question.with_fixes and (step := gang_step(explanation)):
         fixes = advise(ManualProblem([step]))
     elif question.with_fixes and explanation.state.finding:
-        from kschedx.advice.problems.edit_problem import SolvedProblem
+        from kschedx.advice.problems.edit_problem import SolverProblem
         from kschedx.advice.remedies.queues.pod_groups import GroupSolver
         from kschedx.advice.wording.fixes import wording_for
 
         solver = GroupSolver(batch.groups[key], batch, cluster, scheduler, session.setup.server)
         fixes = replace(
-            advise(SolvedProblem(solver.solve, wording_for(solver.member(), cluster))),
+            advise(SolverProblem(solver.solve, wording_for(solver.pending_pod(), cluster))),
             shows_all=question.all_fixes,
         )
-        fixes = fixes.or_check(
+        fixes = fixes.with_check_if_empty(
             checks.warnings(group.namespace, "what its pods and its job wait for")
         )
     queue = batch.queues.get(explanation.queue)
@@ -161,7 +166,7 @@ def _why_group(
         group=explanation,
         queue=None if queue is None else QueueRow.of(queue),
         fixes=fixes,
-        notes=tuple(notes_of(batch)),
+        notes=tuple(batch_notes(batch)),
         gaps=tuple(_doubt_rows(batch)),
     )
 
@@ -181,7 +186,7 @@ def _find_leads(
     # If the replay starts the group or evicts for it, the next step is up to the real scheduler.
     if pods and (explanation.starts or explanation.evicted):
         need = Need(NeedKind.DECISION, pods[0].spec.scheduler_name, certain=False)
-    return AllReplays(snapshot, session.setup).leads_about([group, *pods], need, cluster)
+    return AllReplays(snapshot, session.setup).leads_for_queued_job([group, *pods], need, cluster)
 
 
 def _why_queue(session: _Session, queue: Queue) -> QueueReport:
@@ -192,8 +197,8 @@ def _why_queue(session: _Session, queue: Queue) -> QueueReport:
     return QueueReport(
         scheduler=session.scheduler.name,
         queue=QueueRow.of(batch.queues[queue.name]),
-        groups=tuple(group for group in groups if group.state.waits),
-        notes=tuple(notes_of(batch)),
+        groups=tuple(group for group in groups if group.state.is_waiting),
+        notes=tuple(batch_notes(batch)),
         gaps=tuple(_doubt_rows(batch)),
     )
 
@@ -217,7 +222,7 @@ def require_batch_kinds(snapshot: Snapshot) -> None:
         )
 
 
-def notes_of(batch: Batch) -> Iterator[str]:
+def batch_notes(batch: Batch) -> Iterator[str]:
     """Yield notes on what is assumed or uncertain in the replay of a batch scheduler."""
     if batch.assumed:
         yield f"the scheduler's default configuration is assumed: {batch.assumed}"

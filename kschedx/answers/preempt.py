@@ -15,16 +15,16 @@ from kschedx.advice.edits.priority import RaisePriority, priority_edit
 from kschedx.advice.fix import Fixes
 from kschedx.advice.pipeline import advise
 from kschedx.advice.problems.pod import PodProblem
-from kschedx.advice.trials.culprit import left_short
+from kschedx.advice.trials.culprit import workloads_left_short
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.answers.limited import with_work_limit
-from kschedx.answers.preempt_rows import with_rows
+from kschedx.answers.preempt_rows import with_preempt_rows
 from kschedx.answers.priority_trials import PriorityTrials
 from kschedx.answers.recorded_victims import report_without_pending_pod
 from kschedx.answers.replay import AllReplays
 from kschedx.answers.setup import Setup
 from kschedx.answers.targets import find_pod_named, find_workload_without_pending_pod
-from kschedx.answers.why import WhyQuestion, admissions_of, why
+from kschedx.answers.why import WhyQuestion, kueue_admissions_of, why
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
 from kschedx.base.words import join_names
@@ -82,9 +82,9 @@ def preempt(snapshot: Snapshot, question: PreemptQuestion, setup: Setup) -> Pree
     pod = find_pod_named(snapshot, question.target, question.namespace)
     setup.scheduler_for(pod).require(Ability.PREEMPT)
     if setup.read_metrics is not None:
-        from kschedx.answers.live_use import with_use_near
+        from kschedx.answers.live_use import with_metrics_near
 
-        snapshot, setup = with_use_near([pod], snapshot, setup)
+        snapshot, setup = with_metrics_near([pod], snapshot, setup)
 
     # Try the pod with its own priority, or with the one of --priority-class.
     trials = PriorityTrials(pod, AllReplays(snapshot, setup).of(pod), setup)
@@ -106,8 +106,8 @@ def preempt(snapshot: Snapshot, question: PreemptQuestion, setup: Setup) -> Pree
         report = replace(report, outlook=explanation.diagnosis.outlook)
     if (outcome := report.outcome_of_evictions) is not None:
         facts = ProblemFacts(cluster=trials.cluster, culprit=investigation.culprit)
-        report = replace(report, left_short=tuple(left_short(outcome.effects, facts)))
-    report = with_rows(report, explanation, Wording(trials.cluster, pod.namespace, pod))
+        report = replace(report, left_short=tuple(workloads_left_short(outcome.effects, facts)))
+    report = with_preempt_rows(report, explanation, Wording(trials.cluster, pod.namespace, pod))
     report = replace(report, rows=in_label_order((*report.rows, *setup.doubt_rows(snapshot))))
     if not with_fixes:
         return report
@@ -122,7 +122,7 @@ def preempt(snapshot: Snapshot, question: PreemptQuestion, setup: Setup) -> Pree
     problem = PodProblem(
         investigation,
         trials.replay.scheduler,
-        asked=priority_fix,
+        priority_fix=priority_fix,
         names_victims=report.is_class_assumed,
     )
     fixes = advise(problem)
@@ -211,9 +211,11 @@ def _with_priority_to_offer(
     if not report.may_need_priority:
         if assumed is None and report.helps_only_some:
             # This pod gets a node, but other pods of its workload do not.
-            return report, trials.lowest_for_all(trials.above(attempt, report.usable))
+            return report, trials.lowest_for_whole_workload(
+                trials.priorities_above(attempt, report.usable)
+            )
         return report, assumed if report.nominated else None
-    higher = trials.above(attempt, report.usable)
+    higher = trials.priorities_above(attempt, report.usable)
     if (lowest := trials.lowest_that_preempts(higher)) is not None:
         edit, result = lowest
         return replace(report, higher_priority=result), edit
@@ -253,7 +255,7 @@ def _preempt_in_kueue(
     snapshot: Snapshot, question: PreemptQuestion, setup: Setup
 ) -> PreemptReport | None:
     """Return the report on whom Kueue evicts for the target; None unless that waits for Kueue."""
-    if admissions_of(AllReplays(snapshot, setup)) is None:
+    if kueue_admissions_of(AllReplays(snapshot, setup)) is None:
         return None
     why_question = WhyQuestion(question.target, question.namespace, with_fixes=question.with_fixes)
     report = why(snapshot, why_question, setup)

@@ -26,14 +26,16 @@ from kschedx.replay.simulate.effect import BARE_POD
 from kschedx.replay.simulate.outcome import Evictions, Outcome
 
 
-def with_rows(report: PreemptReport, explanation: Explanation, wording: Wording) -> PreemptReport:
+def with_preempt_rows(
+    report: PreemptReport, explanation: Explanation, wording: Wording
+) -> PreemptReport:
     """Return the report with its rows. `explanation` is about the pod at its own priority.
 
     Evictions that need another priority than the pod's own go into `priority_rows`.
     """
     outcome = _outcome_with_victims(report, wording)
     rows = [*_diagnosis_rows(report, explanation), *_doubt_rows(report)]
-    if (running_preemption := report.under_way) is not None:
+    if (running_preemption := report.nomination_under_way) is not None:
         victims = wording.pods(victim.pod.key for victim in running_preemption.victims)
         rows.append(Row(Label.PREEMPTION, f"has already evicted {victims}"))
     if report.needs_system_class:
@@ -60,7 +62,7 @@ def _diagnosis_rows(report: PreemptReport, explanation: Explanation) -> Iterator
         return
     rows = [row for row in explanation.diagnosis.rows if row.label is not Label.PREEMPTION]
     yield from rows
-    if not (report.under_way or report.not_checked):
+    if not (report.nomination_under_way or report.not_checked):
         # The summary is only a detail if the verdict or a row on the pod's needs already says it.
         shows_needs = any(row.label is Label.NEEDS and not row.is_detail for row in rows)
         is_in_verdict = bool(report.held or report.error) or report.obstacle_is_diagnosis
@@ -71,7 +73,7 @@ def _diagnosis_rows(report: PreemptReport, explanation: Explanation) -> Iterator
 def _higher_priority_rows(higher: HigherPriority, evictions: list[Row]) -> Iterator[Row]:
     """Yield whom the pod would evict with a higher priority, and which other classes work too."""
     harms = [row.text for row in evictions if row.label is Label.PREEMPTION]
-    yield Row(Label.PREEMPTION, f"with {higher.words}: {', '.join(harms) or 'possible'}")
+    yield Row(Label.PREEMPTION, f"with {higher.priority_text}: {', '.join(harms) or 'possible'}")
     if higher.higher_classes:
         classes = join_names(higher.higher_classes, "or")
         yield Row(Label.PREEMPTION, f"also possible with {classes}", is_detail=True)
@@ -102,8 +104,8 @@ def _remaining_obstacle_rows(outcome: Outcome, wording: Wording) -> Iterator[Row
 
 def _doubt_rows(report: PreemptReport) -> Iterator[Row]:
     """Yield what the answer assumes, and what it could not check."""
-    if report.premise:
-        yield Row(Label.NOTE, report.premise)
+    if report.already_scheduled_note:
+        yield Row(Label.NOTE, report.already_scheduled_note)
     if report.not_checked:
         if report.unchecked:
             yield Row(Label.UNSURE, report.unchecked[0].message)

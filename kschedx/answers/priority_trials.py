@@ -9,15 +9,15 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.advice.edits.priority import RaisePriority, priority_edit
-from kschedx.advice.trials.outcomes import Outcomes
+from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.answers.replay import Replay
 from kschedx.answers.setup import Setup
 from kschedx.base.record import Record, cached_property
-from kschedx.diagnosis.explain.forecasts.deletions import lost_partners
+from kschedx.diagnosis.explain.forecasts.deletions import preempted_affinity_partners
 from kschedx.diagnosis.explain.forecasts.higher_priority import (
     MAX_USER_PRIORITY,
     PriorityReplay,
-    chosen_in,
+    chosen_preemption,
 )
 from kschedx.diagnosis.explain.replay import as_new_pod
 from kschedx.diagnosis.rows.evictions import work_seconds
@@ -52,16 +52,16 @@ class PriorityTrials(Record, dict=True):
         return PriorityReplay(self.pod, self.cluster, self.replay.scheduler)
 
     @property
-    def outcomes(self) -> Outcomes | None:
+    def outcomes(self) -> OutcomeSimulator | None:
         """The simulator for the pod's workload; None if the pod does not wait, or there is none."""
         return self.replay.outcomes if self.pod.key in self.replay.cluster.waiting else None
 
-    def above(self, attempt: Attempt, usable: Sequence[str]) -> list[RaisePriority]:
+    def priorities_above(self, attempt: Attempt, usable: Sequence[str]) -> list[RaisePriority]:
         """Return the priorities to try above that of `attempt`, the lowest first.
 
         `usable` names the nodes that the pod could run on if they had room.
         """
-        priorities = self.priorities.above(attempt, usable)
+        priorities = self.priorities.priorities_to_try(attempt, usable)
         return [priority_edit(priority, attempt.pod.pod) for priority in priorities]
 
     def attempt(self, edit: RaisePriority | None) -> Attempt:
@@ -74,7 +74,7 @@ class PriorityTrials(Record, dict=True):
         """Return how far the workload gets with a priority; None if that was not simulated."""
         return self.outcomes.of((edit,), self.pod) if self.outcomes else None
 
-    def lowest_for_all(self, edits: Sequence[RaisePriority]) -> RaisePriority | None:
+    def lowest_for_whole_workload(self, edits: Sequence[RaisePriority]) -> RaisePriority | None:
         """Return the first of the ascending `edits` that lets the whole workload run, or None."""
 
         def is_enough(edit: RaisePriority) -> bool:
@@ -96,12 +96,12 @@ class PriorityTrials(Record, dict=True):
         """
         for position, lowest in enumerate(edits):
             attempt = self.attempt(lowest)
-            if chosen_in(attempt) is None:  # Preemption chooses no node.
+            if chosen_preemption(attempt) is None:  # Preemption chooses no node.
                 continue
-            edit = self.lowest_for_all(edits[position:]) or lowest
+            edit = self.lowest_for_whole_workload(edits[position:]) or lowest
             if edit is not lowest:
                 attempt = self.attempt(edit)
-            if (chosen := chosen_in(attempt)) is not None:
+            if (chosen := chosen_preemption(attempt)) is not None:
                 violated_budgets = {key for keys in chosen.violated.values() for key in keys}
                 return edit, HigherPriority(
                     edit.priority_class,
@@ -123,18 +123,18 @@ class PriorityTrials(Record, dict=True):
             if lowest.priority < priority_class.value <= MAX_USER_PRIORITY
         )
         for value, name in higher[:_MAX_OTHER_CLASSES]:
-            if chosen_in(self.attempt(type(lowest)(value, name))) is not None:
+            if chosen_preemption(self.attempt(type(lowest)(value, name))) is not None:
                 yield name
 
     def preempts_as_system_pod(self) -> bool:
         """Return whether the pod would preempt with the highest of the system's priorities."""
         highest = RaisePriority(max(SYSTEM_PRIORITIES.values()), "")
-        return chosen_in(self.attempt(highest)) is not None
+        return chosen_preemption(self.attempt(highest)) is not None
 
     def lost_partner(self, attempt: Attempt) -> str:
         """Return a workload that the pod's affinity needs but that the dry run evicts, or ""."""
         snapshot = self.cluster.snapshot
-        partners = lost_partners(attempt, self.cluster)
+        partners = preempted_affinity_partners(attempt, self.cluster)
         return next(
             (workload_name(partner.pod, snapshot, self.pod.namespace) for partner in partners), ""
         )
@@ -144,7 +144,7 @@ class PriorityTrials(Record, dict=True):
 
         Pods with a higher priority come first.
         """
-        if (chosen := chosen_in(attempt)) is None:
+        if (chosen := chosen_preemption(attempt)) is None:
             return
         cluster = self.cluster.without_pods(victim.key for victim in chosen.victims)
         cluster = self.replay.scheduler.bind(attempt.pod, cluster, chosen.node)

@@ -7,7 +7,7 @@ systems, the report lists both.
 
 from collections import Counter
 
-from kschedx.answers.pod_groups import notes_of, require_batch_kinds
+from kschedx.answers.pod_groups import batch_notes, require_batch_kinds
 from kschedx.answers.setup import Setup
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
@@ -52,13 +52,17 @@ def _volcano_report(snapshot: Snapshot, setup: Setup, on_progress: OnProgress) -
     return QueuesReport(
         scheduler=scheduler.name,
         queues=tuple(QueueRow.of(queue) for _, queue in sorted(batch.queues.items())),
-        notes=tuple(notes_of(batch)),
+        notes=tuple(batch_notes(batch)),
     )
 
 
 def _kueue_report(snapshot: Snapshot, namespace: str | None) -> QueuesReport:
     """Return the report on Kueue's ClusterQueues, after it has admitted what it can."""
-    from kschedx.diagnosis.explain.kueue.clauses import KUEUE, gap, inactivity
+    from kschedx.diagnosis.explain.kueue.clauses import (
+        KUEUE_RELEASE,
+        describe_gap,
+        describe_inactivity,
+    )
     from kschedx.replay.kueue.replay import replay_admission
 
     replay = replay_admission(snapshot)
@@ -93,7 +97,7 @@ def _kueue_report(snapshot: Snapshot, namespace: str | None) -> QueuesReport:
             name,
             next(iter(queue.cohorts), ""),
             tuple(local_queues.get(name, ())),
-            tuple(map(inactivity, queue.inactive)),
+            tuple(map(describe_inactivity, queue.inactive)),
             quotas,
             admitted=admitted_counts[name],
             waiting=total_counts[name] - admitted_counts[name],
@@ -102,7 +106,7 @@ def _kueue_report(snapshot: Snapshot, namespace: str | None) -> QueuesReport:
         rows.append(row)
 
     unchecked = dict.fromkeys(part for queue in shown.values() for part in queue.not_checked)
-    notes += [f"not checked: {gap(part)}" for part in unchecked]
+    notes += [f"not checked: {describe_gap(part)}" for part in unchecked]
     if newly_admitted := sum(not verdict.had_quota for verdict in admitted):
         notes.append(
             f"the figures include {format_count(newly_admitted, 'Workload')} "
@@ -121,7 +125,7 @@ def _kueue_report(snapshot: Snapshot, namespace: str | None) -> QueuesReport:
             f"for {format_count(without_queue, 'more Workload')} no queue is known: see kschedx why"
         )
     return QueuesReport(
-        scheduler=KUEUE,
+        scheduler=KUEUE_RELEASE,
         queues=(),
         cluster_queues=tuple(sorted(rows, key=lambda row: (row.cohort, row.name))),
         notes=tuple(notes),

@@ -15,7 +15,7 @@ from kschedx.model.api.event import Event
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.events import Reported
+from kschedx.model.cluster.events import ReportedMessage
 from kschedx.model.cluster.ownership import pods_in_namespace, pods_of
 from kschedx.model.cluster.pod_workload import top_workload
 from kschedx.model.cluster.references import ObjectName, PodReference
@@ -65,11 +65,11 @@ def _victims_of(preemptors: Sequence[Pod], snapshot: Snapshot) -> Iterator[Recor
     """Yield each workload of which an event says that one of `preemptors` has evicted a pod."""
     # Older schedulers name the preemptor as "namespace/name" instead of by its UID.
     preemptor_ids = {name for pod in preemptors for name in (pod.metadata.uid, pod.key) if name}
-    by_workload: dict[ObjectName, list[Reported]] = {}
+    by_workload: dict[ObjectName, list[ReportedMessage]] = {}
     for event in snapshot.all(Event).values():
         if event.reason != PREEMPTED:
             continue
-        reported = Reported.of_event(event)
+        reported = ReportedMessage.of_event(event)
         phrase = reported.phrase(Meaning.PREEMPTED)
         # The first name in the event's message is that of the preemptor.
         if phrase is None or preemptor_ids.isdisjoint(phrase.names[:1]):

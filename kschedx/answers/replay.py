@@ -16,10 +16,10 @@ from typing import TYPE_CHECKING, Final, TypeVar
 from kschedx.advice.pipeline import advise
 from kschedx.advice.problems.pod import PodProblem
 from kschedx.advice.remedies.autoscaler.pools import pool_fixes, with_pool_fixes
-from kschedx.advice.remedies.node_search.search import deletion_among
-from kschedx.advice.trials.outcomes import Outcomes, shared_outcomes
+from kschedx.advice.remedies.node_search.search import find_manual_deletion
+from kschedx.advice.trials.outcomes import OutcomeSimulator, shared_outcomes
 from kschedx.answers.setup import Setup, control_plane
-from kschedx.answers.unknown_fields import within_known
+from kschedx.answers.unknown_fields import drop_unproven_results
 from kschedx.base.parallel import ParallelMap, split_into_parts
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import OnProgress, no_progress
@@ -28,8 +28,8 @@ from kschedx.diagnosis.explain.forecasts.waiting import WaitingSimulations
 from kschedx.diagnosis.explain.investigation import Investigation, investigate, leads_for
 from kschedx.diagnosis.explain.leads.lead import Lead
 from kschedx.diagnosis.explain.leads.warnings import reported_faults
-from kschedx.diagnosis.explain.replay import Helpers, replay_pod
-from kschedx.diagnosis.explain.reported.agreement import Replayed
+from kschedx.diagnosis.explain.replay import ReplayHelpers, replay_pod
+from kschedx.diagnosis.explain.reported.agreement import ReplayedResult
 from kschedx.diagnosis.explain.situation import Situation
 from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.pod import Pod
@@ -53,13 +53,13 @@ _MAX_REPORTS: Final = 3
 """The most faults from events and conditions that are listed for a job in a queue."""
 
 
-class Explained(Record):
+class ExplainedPod(Record):
     """The explanation of one pod and a summary of its replay.
 
     The detailed results for each node are left out, because they are large.
     """
 
-    replayed: Replayed
+    replayed: ReplayedResult
     explanation: Explanation
     is_outline: bool = False
     """Whether the explanation has only what it takes to group the pod with similar ones."""
@@ -96,7 +96,7 @@ class Replay:
         with_nodes: bool = False,
         with_fixes: bool = False,
         all_fixes: bool = False,
-    ) -> Explained:
+    ) -> ExplainedPod:
         """Explain the scheduling state of one pod.
 
         `with_nodes` lists every node in the result. `with_fixes` searches for fixes, and
@@ -108,7 +108,7 @@ class Replay:
         explanation = explain(investigation, with_nodes=with_nodes)
         if with_fixes:
             explanation = self.with_fixes(explanation, investigation, all_fixes=all_fixes)
-        return Explained(investigation.evidence.as_replayed, explanation)
+        return ExplainedPod(investigation.evidence.replayed_result, explanation)
 
     def with_fixes(
         self,
@@ -134,7 +134,7 @@ class Replay:
         if fixes is not None and explanation.situation is Situation.PREEMPTION_WILL_HELP:
             # Which pods to delete by hand is taken from the fixes. The diagnosis does not need it,
             # so the evidence has left it out to save replays.
-            by_hand = deletion_among(fixes, evidence.attempt, self.cluster)
+            by_hand = find_manual_deletion(fixes, evidence.attempt, self.cluster)
             explanation = replace(explanation, what_if=replace(evidence.what_if, by_hand=by_hand))
         return explanation
 
@@ -152,7 +152,7 @@ class Replay:
         node. `with_drift` checks whether a pod that has a node still fits it.
         """
         autoscaler = self._autoscaler if pod.pending and not pod.spec.node_name else None
-        helpers = Helpers(
+        helpers = ReplayHelpers(
             self.replay_pod,
             self._waiting_simulations,
             autoscaler.answer if autoscaler else None,
@@ -166,7 +166,7 @@ class Replay:
             if evidence.replay_autoscaler:
                 evidence = replace(evidence, autoscaler=autoscaler)
         # With partial input, such as pasted text, keep only what does not rest on unknown fields.
-        return within_known(evidence) if self.snapshot.unknown else evidence
+        return drop_unproven_results(evidence) if self.snapshot.unknown else evidence
 
     def replay_pod(self, pod: Pod) -> Evidence:
         """Return the evidence about a related pod, such as an agent that other pods wait for.
@@ -188,10 +188,10 @@ class Replay:
 
     @cached_property
     def _autoscaler(self) -> Autoscaler | None:
-        return None if self._autoscaling is None else self._autoscaling.of(self.cluster)
+        return None if self._autoscaling is None else self._autoscaling.model_for(self.cluster)
 
     @property
-    def outcomes(self) -> Outcomes | None:
+    def outcomes(self) -> OutcomeSimulator | None:
         """The simulator for fixes and for waiting in this cluster; None for a batch scheduler."""
         return shared_outcomes(self._waiting_simulations) if self._waiting_simulations else None
 
@@ -243,7 +243,7 @@ class AllReplays:
             subject.item, self.any_cluster, lambda pod: self.of(pod).replay_pod(pod), subject
         )
 
-    def leads_about(
+    def leads_for_queued_job(
         self, items: Sequence[Object], need: Need | None, cluster: ClusterView
     ) -> tuple[Lead, ...]:
         """Return the faults that may explain why a job waits in a queue of Kueue or Volcano.
@@ -278,7 +278,7 @@ class AllReplays:
         )
 
     @property
-    def schedulers(self) -> str:
+    def scheduler_names(self) -> str:
         """The names of the schedulers that were replayed, or else that of the main one."""
         names = [replay.scheduler.name for replay in self._cache.values()]
         return ", ".join(names or [self.setup.scheduler.name])

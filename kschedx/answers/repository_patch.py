@@ -10,14 +10,14 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from kschedx.answers.check_repository import RenderedRepository
-from kschedx.answers.finding_places import first_wish
+from kschedx.answers.finding_places import wish_of_first_fix
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
 from kschedx.base.words import has_hidden_characters, join_names
 from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.findings.findings import Finding, Severity
 from kschedx.model.repository.clusters import ClusterBuilds
-from kschedx.model.repository.origins import Edits
+from kschedx.model.repository.origins import FileEdits
 from kschedx.model.repository.patches import unified_diff
 from kschedx.output.reports.check import CheckReport
 
@@ -96,28 +96,30 @@ def _why_not_patchable(wanted: _FindingToFix) -> str:
     fix = wanted.finding.fixes[0]
     if fix.has_price:
         return "fix 1 does harm, so a person has to decide"
-    if first_wish(wanted.finding, wanted.cluster, ()) is None:
+    if wish_of_first_fix(wanted.finding, wanted.cluster, ()) is None:
         return "fix 1 is a manual step, or changes more than these manifests"
     return ""
 
 
 def _collect_edits(
     rendered: RenderedRepository, wanted: Sequence[_FindingToFix], skipped: dict[int, str]
-) -> Edits:
+) -> FileEdits:
     """Return the new contents of the files that fix all of `wanted` except the `skipped`.
 
     If no usable edit is found for a finding, it is added to `skipped`, with the reason.
     """
-    edits: Edits = {}
+    edits: FileEdits = {}
     findings = [entry.finding for entry in wanted]
     for index, entry in enumerate(wanted):
         if index in skipped:
             continue
         # A wish holds the patches of the rendered objects. The patcher finds the source lines.
-        wish = first_wish(entry.finding, entry.cluster, findings)
+        wish = wish_of_first_fix(entry.finding, entry.cluster, findings)
         if wish is None:
             continue
-        extended = rendered.patcher.edits_for(replace(wish, users=entry.cluster_count), edits)
+        extended = rendered.patcher.edits_for(
+            replace(wish, cluster_count=entry.cluster_count), edits
+        )
         if extended is None:
             skipped[index] = "no key or line was found that makes only this change"
         elif None in _diffs(rendered, extended):
@@ -127,9 +129,11 @@ def _collect_edits(
     return edits
 
 
-def _check_patched(rendered: RenderedRepository, edits: Edits, check: Check) -> _Findings | None:
+def _check_patched(
+    rendered: RenderedRepository, edits: FileEdits, check: Check
+) -> _Findings | None:
     """Render and check the patched repository. Return its findings, or None if it is invalid."""
-    tree = rendered.question.repository.edited(edits)
+    tree = rendered.question.repository.edited_tree(edits)
     try:
         patched = RenderedRepository(rendered.question, rendered, tree)
         return _serious_findings(patched, list(map(check, patched.changes)))
@@ -178,7 +182,7 @@ def _serious_findings(rendered: RenderedRepository, reports: Sequence[CheckRepor
     }
 
 
-def _diffs(rendered: RenderedRepository, edits: Edits) -> list[str | None]:
+def _diffs(rendered: RenderedRepository, edits: FileEdits) -> list[str | None]:
     """Return the diff of each edited file, or None for a diff that must not be printed.
 
     A diff must not show a secret, or contain characters that are hidden in a terminal.
@@ -194,10 +198,10 @@ def _diffs(rendered: RenderedRepository, edits: Edits) -> list[str | None]:
     return diffs
 
 
-def _notes_on_shared_files(rendered: RenderedRepository, edits: Edits) -> Iterator[str]:
+def _notes_on_shared_files(rendered: RenderedRepository, edits: FileEdits) -> Iterator[str]:
     """Yield a note for each patched file that several kustomizations read."""
-    shown_path = rendered.question.repository.shown
+    shown_path = rendered.question.repository.display_path
     for path in sorted(edits):
-        overlays = list(map(shown_path, rendered.patcher.users_of(path)))
+        overlays = list(map(shown_path, rendered.patcher.overlays_reading(path)))
         if len(overlays) > 1:
             yield f"the patch changes {shown_path(path)}, which {join_names(overlays)} use"

@@ -2,7 +2,7 @@
 
 This lets `kschedx why cluster/pg` explain the pods that an operator has made for a database. The
 resource itself need not be in the snapshot, because its pods' owner references name it. An
-`Operated` is the group, kind and name of such a resource.
+`OperatorResource` is the group, kind and name of such a resource.
 """
 
 from collections.abc import Mapping, Sequence
@@ -16,22 +16,27 @@ from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.other_object import OtherObject
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.operators import Operated, operator_of, operators_of_pod, pause_of
+from kschedx.model.cluster.operators import (
+    OperatorResource,
+    describe_pause,
+    operator_of,
+    operators_of_pod,
+)
 from kschedx.model.cluster.owners import owners_of
 from kschedx.model.cluster.ownership import Owner, controller_chain
 from kschedx.model.cluster.pod_creation import NotCreated
 from kschedx.model.cluster.workload import state_of_pods, workload_state
-from kschedx.model.snapshot.kinds import OPERATED, WORKLOADS, find_kind, kind_of
+from kschedx.model.snapshot.kinds import OPERATOR_KINDS, WORKLOADS, find_kind, kind_of
 from kschedx.model.snapshot.snapshot import Snapshot
 
-_PodsByResource = Mapping[tuple[str, Operated], Sequence[Pod]]
+_PodsByResource = Mapping[tuple[str, OperatorResource], Sequence[Pod]]
 """The pods of each custom resource, by the resource's namespace and identity."""
 
 
 class ResourcePods(Record):
     """An operator's custom resource and the pods that belong to it."""
 
-    owner: Operated
+    owner: OperatorResource
     namespace: str
     pods: Sequence[Pod]
 
@@ -64,11 +69,11 @@ class ResourcePods(Record):
         )
 
         # A pause, such as a database's hibernation, explains missing pods if nothing else does.
-        pause = pause_of(owner, namespace, snapshot)
+        pause = describe_pause(owner, namespace, snapshot)
         if pause and (state.missing or not active_pods) and not state.not_created:
             stored = snapshot.custom_resource(owner.group, owner.kind, namespace, owner.name)
-            # The pause may also be that of a larger resource, which `pause` then names.
-            if stored is not None and stored.pause == pause:
+            # The pause may also be that of a larger resource, which `pause_clause` then names.
+            if stored is not None and stored.pause_clause == pause:
                 clause = f"it is {stored.paused_as}"
             else:
                 clause = pause
@@ -76,14 +81,14 @@ class ResourcePods(Record):
         elif pause:
             state = replace(state, remark=f"{pause}, so changes are not rolled out.")
 
-        resource = self.item(snapshot)
+        resource = self.resource_object(snapshot)
         # A snapshot stores a cluster-scoped resource under the namespace "default".
         is_cluster_scoped = resource.namespace != namespace
         if is_cluster_scoped:
             state = replace(state, namespace="")
         return Subject(resource, self.pods, state)
 
-    def item(self, snapshot: Snapshot) -> OtherObject:
+    def resource_object(self, snapshot: Snapshot) -> OtherObject:
         """Return the resource with its status, or a placeholder without one if it was not read."""
         name = OtherObject.name_of(f"{self.owner.group}/", self.owner.kind, self.owner.name)
         keys = (f"{namespace}/{name}" for namespace in (self.namespace, "default"))
@@ -92,7 +97,11 @@ class ResourcePods(Record):
 
     def _count_missing_pods(self, snapshot: Snapshot, active_pods: Sequence[Pod]) -> int:
         """Return how many more pods the resource asks for than it has; 0 for an unknown kind."""
-        from kschedx.changes.deploy.operated.pod_sets import pod_sets_of, resources_in, whole_of
+        from kschedx.changes.deploy.operated.pod_sets import (
+            custom_resources_in,
+            pod_sets_of,
+            whole_of,
+        )
 
         owner = self.owner
         kind = kind_of(f"{owner.group}/", owner.kind)
@@ -101,10 +110,10 @@ class ResourcePods(Record):
         # A resource may have parts that are resources too, as a Kafka has KafkaNodePools.
         resources = [
             resource
-            for resource in resources_in(snapshot)
+            for resource in custom_resources_in(snapshot)
             if resource.namespace == self.namespace
             and owner
-            in (whole_of(resource), Operated(resource.group, resource.kind, resource.name))
+            in (whole_of(resource), OperatorResource(resource.group, resource.kind, resource.name))
         ]
         pod_sets = pod_sets_of(resources, whole_of(resources[0])) if resources else ()
         return sum(pod_set.replicas for pod_set in pod_sets) - len(active_pods)
@@ -122,7 +131,11 @@ def find_resource(snapshot: Snapshot, target: str, namespace: str | None) -> Res
     if len(path) not in (1, 2) or not all(path) or snapshot.get(Pod, target) is not None:
         return None
     # Built-in kinds, and custom kinds that kschedx has read as types of their own, are not meant.
-    if kind is not None and kind not in OPERATED and (not kind.custom or snapshot.all(kind.type)):
+    if (
+        kind is not None
+        and kind not in OPERATOR_KINDS
+        and (not kind.custom or snapshot.all(kind.type))
+    ):
         return None
     name = path[-1]
     has_namespace = len(path) > 1
@@ -135,7 +148,7 @@ def find_resource(snapshot: Snapshot, target: str, namespace: str | None) -> Res
     of_kind = {
         (resource_namespace, resource): pods
         for (resource_namespace, resource), pods in _pods_by_resource(snapshot).items()
-        if any(map(resource.is_called, spellings))
+        if any(map(resource.has_kind_named, spellings))
     }
     matches = _matching_keys(of_kind, name, namespace, snapshot)
     if len(matches) > 1:
@@ -145,17 +158,17 @@ def find_resource(snapshot: Snapshot, target: str, namespace: str | None) -> Res
         return ResourcePods(resource, resource_namespace, of_kind[matches[0]])
     word_is_namespace = any(pod.namespace == kind_word for pod in snapshot.all(Pod).values())
     may_mean_pod = word_is_namespace and not has_namespace
-    if may_mean_pod or not (of_kind or kind in OPERATED):
+    if may_mean_pod or not (of_kind or kind in OPERATOR_KINDS):
         return None
     raise _not_found_error(snapshot, of_kind, kind_word, name, namespace)
 
 
 def _matching_keys(
     resources: _PodsByResource, name: str, namespace: str | None, snapshot: Snapshot
-) -> list[tuple[str, Operated]]:
+) -> list[tuple[str, OperatorResource]]:
     """Return the keys of the resources with this name. Those in the context's namespace win."""
 
-    def sort_key(key: tuple[str, Operated]) -> tuple[str, str]:
+    def sort_key(key: tuple[str, OperatorResource]) -> tuple[str, str]:
         resource_namespace, resource = key
         return resource_namespace, resource.group
 
@@ -172,11 +185,11 @@ def _matching_keys(
 
 def _pods_by_resource(snapshot: Snapshot) -> _PodsByResource:
     """Return every custom resource that is stored or that owns something, with its pods."""
-    pods_by_resource: dict[tuple[str, Operated], list[Pod]] = {}
-    for kind in OPERATED:
+    pods_by_resource: dict[tuple[str, OperatorResource], list[Pod]] = {}
+    for kind in OPERATOR_KINDS:
         for stored in snapshot.all(kind.type).values():
             pods_by_resource[
-                stored.namespace, Operated(kind.groups[0], kind.kind, stored.name)
+                stored.namespace, OperatorResource(kind.groups[0], kind.kind, stored.name)
             ] = []
     workloads = (workload for kind in WORKLOADS for workload in snapshot.all(kind).values())
     for workload in workloads:
@@ -186,7 +199,7 @@ def _pods_by_resource(snapshot: Snapshot) -> _PodsByResource:
         # An OtherObject is an object of a custom kind that kschedx has no type for.
         owners = owners_of(pod, snapshot) if snapshot.all(OtherObject) else ()
         custom_owners = (
-            Operated(*item.identity) for item in owners if isinstance(item, OtherObject)
+            OperatorResource(*item.identity) for item in owners if isinstance(item, OtherObject)
         )
         for owner in dict.fromkeys((*operators_of_pod(pod, snapshot), *custom_owners)):
             pods_by_resource.setdefault((pod.namespace, owner), []).append(pod)
@@ -194,12 +207,12 @@ def _pods_by_resource(snapshot: Snapshot) -> _PodsByResource:
     for other in snapshot.all(OtherObject).values():
         # A cluster-scoped object is stored under "default", but may be listed already under the
         # namespace of its pods.
-        if other.namespace != "default" or Operated(*other.identity) not in known:
-            pods_by_resource.setdefault((other.namespace, Operated(*other.identity)), [])
+        if other.namespace != "default" or OperatorResource(*other.identity) not in known:
+            pods_by_resource.setdefault((other.namespace, OperatorResource(*other.identity)), [])
     return pods_by_resource
 
 
-def _ambiguous_error(keys: Sequence[tuple[str, Operated]]) -> KschedxError:
+def _ambiguous_error(keys: Sequence[tuple[str, OperatorResource]]) -> KschedxError:
     namespace, first = keys[0]
     # Either only the namespaces differ, or several API groups have a kind of this name.
     if all(owner == first for _, owner in keys):

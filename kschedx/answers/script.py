@@ -12,7 +12,7 @@ from operator import attrgetter
 from typing import Final
 
 from kschedx.advice.problems.change_fixes import ChangeFixes
-from kschedx.answers.assessed_with_use import assess_with_use
+from kschedx.answers.assessed_with_use import assess_with_pod_metrics
 from kschedx.answers.drain import DrainPlan, drain_report, drain_with_fixes
 from kschedx.answers.limited import with_work_limit
 from kschedx.answers.setup import Setup, control_plane_of
@@ -25,15 +25,15 @@ from kschedx.answers.upgrade import (
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
-from kschedx.changes.deploy.commands import Command, DrainNodes, UnreadLine, WaitFor
-from kschedx.changes.deploy.errors import in_line
+from kschedx.changes.deploy.commands import Command, DrainNodes, UnreadableLine, WaitFor
+from kschedx.changes.deploy.errors import with_line_number
 from kschedx.changes.deploy.kubectl.reader import Script
 from kschedx.changes.deploy.simulated import ScriptRun, SimulatedScript
 from kschedx.changes.deploy.steps import CommandEnd
 from kschedx.changes.detection.assess import assess
-from kschedx.changes.detection.card import answer_rows, main_summary
+from kschedx.changes.detection.card import card_rows_with_grace_periods, main_summary
 from kschedx.changes.detection.if_harmless import answer_outlook
-from kschedx.changes.detection.raised_maximum import at_raised_maximum
+from kschedx.changes.detection.raised_maximum import describe_raised_maximum
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.detection.runs import as_script_run
 from kschedx.changes.scenarios.rollout.analysis import ready_clause
@@ -64,17 +64,19 @@ def try_script(
     `on_settled` gets the report before that search, to show it early. Raises KschedxError if a line
     cannot be read, or if nothing changes and kubectl fails before it sends a write.
     """
-    result = assess_with_use(partial(_assess, script, setup, options), snapshot, setup)
+    result = assess_with_pod_metrics(partial(_assess, script, setup, options), snapshot, setup)
     run = as_script_run(result.worst)
     assessment = result.assessment
     assert run is not None
     commands = run.commands
     for command in commands:
-        if isinstance(command, UnreadLine):  # A verdict on only a part of a script would mislead.
-            raise in_line(command.error, command.line)
+        if isinstance(
+            command, UnreadableLine
+        ):  # A verdict on only a part of a script would mislead.
+            raise with_line_number(command.error, command.line)
     outcome = change_outcome(assessment)
     error = None
-    if not any(end.changes for end in run.ends):
+    if not any(end.has_changed_cluster for end in run.ends):
         error = _first_refused_write(run)
         # A command that waits, such as `kubectl rollout status`, completes without any change.
         waits = any(isinstance(command, WaitFor) for command in commands)
@@ -83,7 +85,11 @@ def try_script(
     rollout = rollout_report(result, setup, options) if result.rollouts else None
     plan = DrainPlan(timing=options.timing, fixes=options.fixes)
     drain = drain_report(result, setup, plan) if result.drain else None
-    sentences = _describe_gains(result), answer_outlook(result), at_raised_maximum(result, run)
+    sentences = (
+        _describe_gains(result),
+        answer_outlook(result),
+        describe_raised_maximum(result, run),
+    )
 
     report = ScriptReport(
         scheduler=setup.scheduler.name,
@@ -92,7 +98,7 @@ def try_script(
         prediction=_prediction(result, run),
         outcome=outcome,
         cause=(main_summary(result) or Summary()).cause or assessment.reason,
-        rows=answer_rows(result, *setup.doubt_rows(snapshot)),
+        rows=card_rows_with_grace_periods(result, *setup.doubt_rows(snapshot)),
         outlook=" ".join(filter(None, sentences)),
         effects=result.effects,
         assumptions=(describe_timing(options.timing), _AT_ONCE),
@@ -115,7 +121,7 @@ def try_script(
     fix_rows = *fixes.rows, *filter(None, [fixes.later_obstacle])
     return replace(
         report,
-        rows=answer_rows(result, *setup.doubt_rows(snapshot), *fix_rows),
+        rows=card_rows_with_grace_periods(result, *setup.doubt_rows(snapshot), *fix_rows),
         blamed=fixes.blamed,
         fixes=fixes.items,
         rejected_fixes=fixes.rejected,
@@ -131,10 +137,10 @@ def _first_refused_write(run: SimulatedScript) -> KschedxError | None:
     that is not found, is a mistake in the question, and is raised.
     """
     for end in run.ends:
-        refusal = end.refusal or next(iter(end.request.not_in_input), None)
+        refusal = end.refusal or next(iter(end.request.not_in_input_errors), None)
         if refusal is not None and end.command.program == "kubectl":
-            error = in_line(refusal, end.command.line)
-            if not end.request.refused:
+            error = with_line_number(refusal, end.command.line)
+            if not end.request.refused_writes:
                 raise error
             return error
     return None
@@ -162,7 +168,8 @@ def _prediction(result: ChangeResult, run: SimulatedScript) -> str:
             return f"{subject} would complete"
         return (
             f"{subject} would complete, and the last new pod is "
-            f"Ready after about {format_rounded(max(ready_times))} {run.world.timing.assumed_start}"
+            f"Ready after about {format_rounded(max(ready_times))} "
+            f"{run.world.timing.start_time_caveat}"
         )
 
     # No workload gains or loses a pod while the script runs.
@@ -170,7 +177,7 @@ def _prediction(result: ChangeResult, run: SimulatedScript) -> str:
         return f"{subject} would stop or start no pod, and make no later run worse"
     if run.deferred:  # These objects, such as CronJobs, get their pods only after the script.
         return f"the pods of {join_few_names(list(map(str, run.deferred)))} would run"
-    if any(end.changes for end in run.ends):
+    if any(end.has_changed_cluster for end in run.ends):
         return "no pod stops or starts, and the running pods could be replaced as before"
     # A reason is given only if it is the same for all commands.
     reason, *other_reasons = {end.command.without_effect for end in run.ends}
@@ -216,7 +223,7 @@ def _describe_gains(result: ChangeResult) -> str:
 
 def _report_command(command: Command, ends: Sequence[CommandEnd]) -> TriedCommand:
     """Return the report's entry for a command: the worst outcome of its steps, and its objects."""
-    steps = [_outcome_and_objects(end) for end in ends if end.whole is command]
+    steps = [_outcome_and_objects(end) for end in ends if end.whole_command is command]
     outcome = min((outcome for outcome, _ in steps), key=attrgetter("rank"), default=None)
     objects = dict.fromkeys(name for _, names in steps for name in names)
     return TriedCommand(command.line, command.verb, tuple(objects), outcome, command.program)
@@ -233,12 +240,12 @@ def _outcome_and_objects(end: CommandEnd) -> tuple[ChangeOutcome, list[ObjectNam
         outcome = ChangeOutcome.STUCK
     elif request.is_undecided:
         outcome = ChangeOutcome.NOT_CHECKED
-    elif command.without_effect or (command.may_change and not end.changes):
+    elif command.without_effect or (command.may_change_cluster and not end.has_changed_cluster):
         outcome = ChangeOutcome.NO_EFFECT
     items = [write.item for write in request.changes]
     # A drain and a wait are about the objects that they name, whether or not they write them.
     if isinstance(command, DrainNodes | WaitFor):
-        items = request.found
+        items = request.found_objects
     # The objects that only the simulation has created would have other names in the cluster.
     real = (item for item in items if not item.metadata.uid.startswith(SIMULATED_UID_PREFIX))
     return outcome, list(map(ObjectName.of, real))

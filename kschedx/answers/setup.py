@@ -19,7 +19,12 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.views import ClusterView
-from kschedx.model.ecosystem.schedulers import BY_DOMAIN, SCHEDULERS, UNLISTED, KubeBased
+from kschedx.model.ecosystem.schedulers import (
+    SCHEDULERS,
+    SCHEDULERS_BY_DOMAIN,
+    UNKNOWN_SCHEDULER,
+    KubeBased,
+)
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.autoscalers.autoscaler import AutoscalerSettings
 from kschedx.replay.autoscalers.factory import Autoscaling, autoscaling_of
@@ -41,7 +46,7 @@ class Setup(Record):
     """The Kubernetes release of the API server and its controllers."""
     scheduler: Scheduler
     """The main scheduler."""
-    others: Mapping[str, Scheduler] = field(default_factory=dict)
+    other_schedulers: Mapping[str, Scheduler] = field(default_factory=dict)
     """The schedulers for pods with another `schedulerName`, such as "volcano", by that name."""
     version_assumed: bool = False
     """Whether the scheduler's version is a guess."""
@@ -81,8 +86,8 @@ class Setup(Record):
 
         Redacting a snapshot must leave them unchanged.
         """
-        texts = (scheduler.configured_texts for scheduler in self.others.values())
-        return self.scheduler.configured_texts.union(self.others, *texts)
+        texts = (scheduler.configured_texts for scheduler in self.other_schedulers.values())
+        return self.scheduler.configured_texts.union(self.other_schedulers, *texts)
 
     @property
     def version_rows(self) -> list[Row]:
@@ -100,11 +105,11 @@ class Setup(Record):
         return tuple(rows)
 
     def scheduler_for(self, pod: Pod) -> Scheduler:
-        return self.others.get(pod.spec.scheduler_name, self.scheduler)
+        return self.other_schedulers.get(pod.spec.scheduler_name, self.scheduler)
 
     def scheduler_with(self, ability: Ability) -> Scheduler:
         """Return the first scheduler that has the ability, or else the main one."""
-        schedulers = (self.scheduler, *self.others.values())
+        schedulers = (self.scheduler, *self.other_schedulers.values())
         return next(
             (scheduler for scheduler in schedulers if ability in scheduler.abilities),
             self.scheduler,
@@ -136,7 +141,7 @@ def set_up(
     return Setup(
         server=release,
         scheduler=scheduler,
-        others=others,
+        other_schedulers=others,
         version_assumed=engine.follows_cluster and request.version is None and stated is None,
         request=request,
     )
@@ -163,10 +168,12 @@ def control_plane(
 def control_plane_of(setup: Setup, snapshot: Snapshot) -> ControlPlane:
     """Create the control plane for simulations from the schedulers and settings of a Setup."""
     autoscaling = autoscaling_of(snapshot, setup.scheduler, setup.autoscaler)
-    return control_plane(setup.scheduler, setup.server, snapshot, autoscaling, setup.others)
+    return control_plane(
+        setup.scheduler, setup.server, snapshot, autoscaling, setup.other_schedulers
+    )
 
 
-def other_names(snapshot: Snapshot) -> Iterator[KubeBasedName]:
+def kube_based_scheduler_names(snapshot: Snapshot) -> Iterator[KubeBasedName]:
     """Yield the non-default scheduler names that refer to a variant of kube-scheduler.
 
     Known names are looked up in a built-in list. An unknown name is included if the scheduling
@@ -184,9 +191,9 @@ def other_names(snapshot: Snapshot) -> Iterator[KubeBasedName]:
         if pod.spec.scheduler_name != DEFAULT_SCHEDULER:
             pods_by_scheduler.setdefault(pod.spec.scheduler_name, []).append(pod)
     for name, pods in sorted(pods_by_scheduler.items()):
-        product = SCHEDULERS.get(name) or BY_DOMAIN.get(name.rpartition("/")[0])
+        product = SCHEDULERS.get(name) or SCHEDULERS_BY_DOMAIN.get(name.rpartition("/")[0])
         if product is None and _writes_as_kube_scheduler(pods):
-            product = UNLISTED
+            product = UNKNOWN_SCHEDULER
         if isinstance(product, KubeBased):
             is_built_in = product.node_label in node_labels
             yield KubeBasedName(name, product, runs=is_built_in or any(map(_was_tried, pods)))

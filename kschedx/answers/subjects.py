@@ -17,7 +17,7 @@ from kschedx.advice.remedies.diagnosis_steps.proposals import Proposals
 from kschedx.answers.replay import AllReplays
 from kschedx.answers.resource_pods import ResourcePods
 from kschedx.answers.setup import control_plane_of
-from kschedx.answers.targets import find_named, find_node, kind_meant
+from kschedx.answers.targets import find_node, find_object_by_name, kind_named_in_target
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
 from kschedx.base.similar import closest_names, did_you_mean
@@ -41,7 +41,7 @@ from kschedx.model.cluster.claims import claim_name
 from kschedx.model.cluster.events import latest_event
 from kschedx.model.cluster.mutations.new_pod import admit_copy
 from kschedx.model.cluster.ownership import Owner, pods_by_owner, pods_of
-from kschedx.model.cluster.pod_creation import namespace_deletion
+from kschedx.model.cluster.pod_creation import namespace_deletion_refusals
 from kschedx.model.cluster.workload import (
     WorkloadState,
     cron_job_of,
@@ -58,7 +58,7 @@ from kschedx.replay.engine.scheduler import Ability
 
 OTHER_SUBJECTS: Final = (CronJob, PersistentVolumeClaim, PodDisruptionBudget, Node, Namespace)
 """The kinds besides pods and workloads that `why` can be asked about."""
-OTHER_WORDS: Final = ("cronjob", "pvc", "pdb", "node", "ns")
+OTHER_SUBJECT_WORDS: Final = ("cronjob", "pvc", "pdb", "node", "ns")
 """The words for the kinds of `OTHER_SUBJECTS` that hints suggest to the user."""
 _PROVISIONING_REASONS: Final = ("ExternalProvisioning", "ProvisioningFailed")
 """The reasons of events which show that a volume for a claim has been requested."""
@@ -70,7 +70,7 @@ def find_other_subject(snapshot: Snapshot, target: str, namespace: str | None) -
     Return None unless the kind is one of `OTHER_SUBJECTS`. Raises KschedxError unless exactly one
     object matches; only a namespace need not be in the snapshot.
     """
-    kind = kind_meant(snapshot, target, namespace)
+    kind = kind_named_in_target(snapshot, target, namespace)
     path = target.split("/")[1:]
     if kind is None or kind.type not in OTHER_SUBJECTS:
         return None
@@ -89,7 +89,7 @@ def find_other_subject(snapshot: Snapshot, target: str, namespace: str | None) -
         snapshot = snapshot.with_objects(filter(None, cron_jobs))
     if len(path) > 1:
         namespace = path[0]
-    return find_named(snapshot, kind, path[-1], namespace)
+    return find_object_by_name(snapshot, kind, path[-1], namespace)
 
 
 def subject_for(item: Object | ResourcePods, snapshot: Snapshot, server: Release) -> Subject:
@@ -106,7 +106,7 @@ def subject_for(item: Object | ResourcePods, snapshot: Snapshot, server: Release
         return Subject(item, *state_of_cron_job(item, snapshot, server, pods_by_owner(snapshot)))
     if isinstance(item, Namespace):
         state = state_of_pods(Owner.of(item), ())
-        deletion = namespace_deletion(snapshot, item.name)
+        deletion = namespace_deletion_refusals(snapshot, item.name)
         causes = tuple(
             replace(refusal, clause="its deletion has not finished") for refusal in deletion
         )
@@ -114,7 +114,7 @@ def subject_for(item: Object | ResourcePods, snapshot: Snapshot, server: Release
     # A node has no namespace, so the pods of all namespaces are considered for it.
     pods = [pod for pod in snapshot.all(Pod).values() if item.namespace in ("", pod.namespace)]
     if isinstance(item, PodDisruptionBudget):
-        covered = set(BudgetIndex({key_of(item): item}).covered(pods).get(key_of(item), ()))
+        covered = set(BudgetIndex({key_of(item): item}).pods_by_budget(pods).get(key_of(item), ()))
         pods = [pod for pod in pods if pod.key in covered]
     elif isinstance(item, Node):
         pods = [pod for pod in pods if item.name in (pod.spec.node_name, _awaited_node(pod))]
@@ -272,10 +272,10 @@ def faulty_workloads(
         subject = Subject(workload, pods, state)
         explained = explain_subject(subject, replays)
         if replays.snapshot.lacks_pods:
-            from kschedx.diagnosis.explain.diagnoses.workloads.states import unseen_pods
+            from kschedx.diagnosis.explain.diagnoses.workloads.states import count_unseen_pods
 
             # The workload's status may count pods that the input does not have.
-            unseen = unseen_pods(replays.evidence_of(subject))
+            unseen = count_unseen_pods(replays.evidence_of(subject))
             explained = replace(explained, existing=explained.existing + unseen)
         diagnosis = explained.diagnosis
         # "pods-missing" names no cause by itself, so it needs a lead that does.

@@ -14,7 +14,11 @@ from kschedx.base.errors import EXIT_INTERNAL_ERROR, KschedxError
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, replace
 from kschedx.base.words import OnProgress, no_progress
-from kschedx.diagnosis.explain.reported.agreement import AgreementStatus, Replayed, compare
+from kschedx.diagnosis.explain.reported.agreement import (
+    AgreementStatus,
+    ReplayedResult,
+    compare_with_recorded,
+)
 from kschedx.diagnosis.explain.reported.recorded import without_names
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
@@ -25,7 +29,7 @@ from kschedx.model.cluster.revisions import with_template_facts
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot import kinds
 from kschedx.model.snapshot.admission.field_owners import with_field_owners
-from kschedx.model.snapshot.admission.unread_fields import with_saved_fields
+from kschedx.model.snapshot.admission.unread_fields import with_unread_fields_saved
 from kschedx.model.snapshot.files.save import (
     LARGE_PODS,
     encode_snapshot,
@@ -39,7 +43,7 @@ from kschedx.replay.engine.attempt import Attempt, Preemption
 from kschedx.replay.engine.scheduler import Ability
 from kschedx.replay.engine.traces import PluginResult
 
-GATED: Final = "Scheduling is blocked due to non-empty scheduling gates"
+GATED_MESSAGE: Final = "Scheduling is blocked due to non-empty scheduling gates"
 """The message that an API server records for a pod with scheduling gates."""
 _CUSTOM_KIND: Final = lazy_compile(r"[A-Z][A-Za-z0-9]*\.[a-z0-9.-]+")
 """Matches a custom kind with its API group, such as "Cluster.postgresql.cnpg.io"."""
@@ -77,9 +81,9 @@ def take_snapshot(  # noqa: PLR0913 - the options of the command
     would change a scheduling result.
     """
     if setup.read_metrics is not None:
-        from kschedx.answers.live_use import with_use_to_save
+        from kschedx.answers.live_use import with_metrics_to_save
 
-        snapshot = with_use_to_save(snapshot, setup)
+        snapshot = with_metrics_to_save(snapshot, setup)
     replayed_count = 0
     dropped_count = 0
     with_tables = not plain and len(snapshot.all(Pod)) > LARGE_PODS
@@ -101,7 +105,7 @@ def take_snapshot(  # noqa: PLR0913 - the options of the command
         # Trim the snapshot, and then add back from the original what later commands need.
         saved = with_field_owners(trim_snapshot(snapshot, with_messages=with_messages), snapshot)
         saved = with_template_facts(saved, snapshot, with_messages=with_messages)
-        saved = with_history(with_saved_fields(saved, snapshot), snapshot)
+        saved = with_history(with_unread_fields_saved(saved, snapshot), snapshot)
         unread_custom_kinds = frozenset(filter(_CUSTOM_KIND.fullmatch, snapshot.unread))
         saved = replace(saved, unread=unread_custom_kinds | saved.unread)
         saved = with_short_digests(saved) if with_tables else saved
@@ -158,9 +162,11 @@ def _check_redaction(
         # The message that the real scheduler has recorded on the pod may hold private names. If the
         # replay reproduces it, the replay's message for the redacted pod takes its place. Without
         # nodes there is no replay, so the names are stripped if possible. Otherwise it is dropped.
-        agreement = compare(pod.pod, Replayed.of(old))
+        agreement = compare_with_recorded(pod.pod, ReplayedResult.of(old))
         if agreement.status is AgreementStatus.AGREES and agreement.recorded:
-            messages[redacted_pod.key] = GATED if agreement.recorded == GATED else new.message
+            messages[redacted_pod.key] = (
+                GATED_MESSAGE if agreement.recorded == GATED_MESSAGE else new.message
+            )
         elif not snapshot.read(Node) and (nameless := without_names(agreement.recorded)):
             messages[redacted_pod.key] = nameless
         elif agreement.recorded:

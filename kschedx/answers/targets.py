@@ -23,7 +23,7 @@ from kschedx.model.cluster.names import short_node_names
 from kschedx.model.cluster.ownership import pods_of
 from kschedx.model.cluster.pod_workload import workload_kind_and_name
 from kschedx.model.cluster.printed_commands import kschedx
-from kschedx.model.cluster.workload_progress import added_manifest
+from kschedx.model.cluster.workload_progress import added_manifest_file
 from kschedx.model.snapshot.bare_names import (
     BARE_KINDS,
     KindGroups,
@@ -34,7 +34,7 @@ from kschedx.model.snapshot.bare_names import (
 from kschedx.model.snapshot.kinds import (
     ALL,
     BY_TYPE,
-    OPERATED,
+    OPERATOR_KINDS,
     WORKLOAD_WORDS,
     WORKLOADS,
     Kind,
@@ -69,17 +69,17 @@ def find_target(
             f"{target!r} is not a valid name",
             hint="POD, NAMESPACE/POD or KIND/NAME, such as prod/api-7 or deploy/web",
         )
-    target = with_kind(snapshot, target, namespace, [WORKLOADS])
+    target = complete_target_with_kind(snapshot, target, namespace, [WORKLOADS])
     hint_kinds = BARE_KINDS if more_kinds else [WORKLOADS]
     prefix, slash, rest = target.partition("/")
     if not slash:
         return _find_pod(snapshot, target, namespace, hint_kinds)
 
-    kind = kind_meant(snapshot, target, namespace)
+    kind = kind_named_in_target(snapshot, target, namespace)
     if kind is not None:
         if "/" in rest:  # KIND/NAMESPACE/NAME
             namespace, _, rest = rest.partition("/")
-        return find_of_kind(snapshot, kind, rest, namespace, more_kinds)
+        return find_pod_or_workload_of_kind(snapshot, kind, rest, namespace, more_kinds)
     if "/" in rest:
         parse_kind(prefix)  # Raises an error, because only a kind can come before a namespace.
 
@@ -105,7 +105,9 @@ def find_target(
     return _find_pod(snapshot, rest, prefix, hint_kinds)
 
 
-def with_kind(snapshot: Snapshot, target: str, namespace: str | None, kinds: KindGroups) -> str:
+def complete_target_with_kind(
+    snapshot: Snapshot, target: str, namespace: str | None, kinds: KindGroups
+) -> str:
     """Complete a target without a kind, such as "web", to a name such as "deploy/shop/web".
 
     Return `target` unchanged if it means a pod, already has a kind, or matches no object of
@@ -135,7 +137,7 @@ def _list_accepted_kinds(more_kinds: Sequence[str]) -> str:
     return f"{', '.join(words[:-1])} and {words[-1]}"
 
 
-def may_name_group(snapshot: Snapshot, target: str | None) -> bool:
+def may_name_volcano_group(snapshot: Snapshot, target: str | None) -> bool:
     """Return whether the target may be one of Volcano's `GROUP_KINDS`, or a pod in a PodGroup.
 
     This is a cheap test that lets the caller skip importing the code for Volcano.
@@ -146,7 +148,7 @@ def may_name_group(snapshot: Snapshot, target: str | None) -> bool:
     return has_group_objects or (kind is not None and kind.source in GROUP_KINDS)
 
 
-def kind_meant(snapshot: Snapshot, target: str, namespace: str | None) -> Kind | None:
+def kind_named_in_target(snapshot: Snapshot, target: str, namespace: str | None) -> Kind | None:
     """Return the object kind that `target` begins with, such as Deployment for "deploy/web".
 
     Return None if the target does not begin with a kind. "jobs/x" could mean the Job x, or the pod
@@ -243,7 +245,7 @@ def _find_first_waiting_pod(snapshot: Snapshot, workload: Workload, target: str)
     else:
         command = kschedx("why", target, options=("-n", workload.namespace))
         hint = f"{command} says why it has no pods"
-    if file := added_manifest(workload, (), snapshot):  # The workload comes from --with.
+    if file := added_manifest_file(workload, (), snapshot):  # The workload comes from --with.
         command = kschedx("check", file, options=("-n", workload.namespace))
         hint = f"{command} simulates its pods, and says whom they evict"
     raise UsageError("not-a-pod", f"{target} has no Pending pod", hint=hint)
@@ -258,12 +260,12 @@ def find_node(snapshot: Snapshot, name: str) -> Node:
         name = full_name_by_short.get(name, name)
     node = nodes.get(name)
     if node is None:
-        hint = completions(name, nodes) or _suggest_names(name, nodes, "nodes")
+        hint = suggest_full_host_names(name, nodes) or _suggest_names(name, nodes, "nodes")
         raise KschedxError("no-such-node", f"no node {name}", hint=hint)
     return node
 
 
-def completions(host: str, names: Iterable[str]) -> str:
+def suggest_full_host_names(host: str, names: Iterable[str]) -> str:
     """Return a "did you mean" hint for a short host name; empty if no name matches.
 
     For example, the host "node-1" matches the name "node-1.example.com".
@@ -357,13 +359,13 @@ def _find_similar_objects(
     return [by_name[similar_name] for similar_name in closest_names(name, by_name)]
 
 
-def find_of_kind(
+def find_pod_or_workload_of_kind(
     snapshot: Snapshot, kind: Kind, name: str, namespace: str | None, more_kinds: Sequence[str] = ()
 ) -> Pod | Workload:
     """Find a pod or workload by kind and name. Raises KschedxError unless exactly one matches."""
     if kind.type is Pod:
         return _find_pod(snapshot, name, namespace, [WORKLOADS])
-    if kind in OPERATED:  # The custom resource of an operator, such as a Kafka.
+    if kind in OPERATOR_KINDS:  # The custom resource of an operator, such as a Kafka.
         hint = f"{kschedx('why', f'{kind.plural}.{kind.groups[0]}/{name}')} lists its Pending pods"
         raise UsageError("not-a-workload", f"name a pod of {kind.kind} {name}", hint=hint)
     if kind.type not in WORKLOADS:
@@ -373,18 +375,18 @@ def find_of_kind(
                 f"{kschedx('queues')} shows each queue's quota, and how many workloads wait in it"
             )
         raise UsageError("not-a-workload", f"{kind.name} is not a kind that has pods", hint=hint)
-    workload = find_named(snapshot, kind, name, namespace)
+    workload = find_object_by_name(snapshot, kind, name, namespace)
     assert isinstance(workload, Workload)
     return workload
 
 
-def scaled_target(snapshot: Snapshot, target: str, namespace: str | None) -> str:
+def resolve_hpa_target(snapshot: Snapshot, target: str, namespace: str | None) -> str:
     """Replace the name of a HorizontalPodAutoscaler, such as "hpa/web", with that of its workload.
 
     Any other target is returned unchanged. Raises KschedxError unless exactly one autoscaler
     matches.
     """
-    kind = kind_meant(snapshot, target, namespace)
+    kind = kind_named_in_target(snapshot, target, namespace)
     if kind is not BY_TYPE[HorizontalPodAutoscaler]:
         return target
     names = target.split("/")[1:]
@@ -395,7 +397,7 @@ def scaled_target(snapshot: Snapshot, target: str, namespace: str | None) -> str
         return target  # The target is a pod in a namespace that is called "hpa".
     if len(names) > 1:
         namespace = names[0]
-    autoscaler = find_named(snapshot, kind, names[-1], namespace)
+    autoscaler = find_object_by_name(snapshot, kind, names[-1], namespace)
     assert isinstance(autoscaler, HorizontalPodAutoscaler)
     reference = autoscaler.spec.scale_target_ref
     if not (reference.kind and reference.name):
@@ -406,7 +408,7 @@ def scaled_target(snapshot: Snapshot, target: str, namespace: str | None) -> str
     return f"{reference.kind.lower()}/{autoscaler.namespace}/{reference.name}"
 
 
-def find_named(
+def find_object_by_name(
     snapshot: Snapshot, kind: Kind, name: str, namespace: str | None, noun: str = ""
 ) -> Object:
     """Find an object by kind and name. Raises KschedxError unless exactly one matches.

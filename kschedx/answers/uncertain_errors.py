@@ -21,11 +21,11 @@ _NODE_SHORTAGE_TOPICS: Final = (RiskTopic.NO_NODE, RiskTopic.DEADLOCK, RiskTopic
 """The topics of the findings that can be caused by a cluster with too few nodes."""
 _MAX_NODES: Final = 200
 """The most nodes with which a check is repeated."""
-UNDEPLOYED: Final = "nothing in the repository deploys it; if you do, name its folder"
+UNDEPLOYED_NOTE: Final = "nothing in the repository deploys it; if you do, name its folder"
 """The note for an error in a manifest that the repository does not deploy."""
 
 
-def with_warnings(
+def downgrade_uncertain_errors(
     report: CheckReport, settings: CheckSettings, is_uncertain: Callable[[Finding], bool], note: str
 ) -> CheckReport:
     """Return a copy of the report in which the errors that `is_uncertain` accepts are warnings.
@@ -42,7 +42,7 @@ def with_warnings(
     return replace(report, findings=tuple(sorted(findings, key=lambda finding: finding.order)))
 
 
-def for_any_number_of_nodes(
+def downgrade_node_shortage_errors(
     report: CheckReport,
     change: ManifestChange,
     settings: CheckSettings,
@@ -69,7 +69,7 @@ def for_any_number_of_nodes(
     def passes_with_more_nodes(finding: Finding) -> bool:
         return _may_lack_nodes(finding) and finding.object not in still_failing
 
-    return with_warnings(
+    return downgrade_uncertain_errors(
         report, settings, passes_with_more_nodes, "it works with more nodes than the check assumes"
     )
 

@@ -3,7 +3,7 @@
 Users paste the output of `kubectl describe` or `kubectl get`, which leaves out fields such as a
 pod's affinity. kschedx's *replay*, its own computation of what the scheduler decides, may then be
 wrong, and so may the *diagnosis* that is derived from it, such as "pod-too-large". In that case the
-answer reports a `Gap` instead: what the input lacks. The *recorded message* is what the real
+answer reports a `InputGap` instead: what the input lacks. The *recorded message* is what the real
 scheduler wrote into the pod's PodScheduled condition, and can confirm a diagnosis.
 """
 
@@ -21,10 +21,10 @@ from kschedx.diagnosis.explain.reported.agreement import AgreementStatus
 from kschedx.diagnosis.explain.reported.gaps import (
     AFFINITY,
     OTHER_NODES,
-    Gap,
+    InputGap,
+    describe_missing_fields,
     gap_in,
-    has_whole_nodes,
-    lacking,
+    has_all_node_fields,
 )
 from kschedx.diagnosis.explain.reported.placement import terminating_victims
 from kschedx.diagnosis.explain.reported.recorded import quoted_reason
@@ -68,7 +68,7 @@ nodes that an unknown affinity excludes anyway.
 """
 
 
-def within_known(evidence: Evidence) -> Evidence:
+def drop_unproven_results(evidence: Evidence) -> Evidence:
     """Return the evidence about a pod, without the results that depend on unknown fields.
 
     If the diagnosis itself depends on such a field, the result has only a `gap`, and no replay.
@@ -84,12 +84,12 @@ def within_known(evidence: Evidence) -> Evidence:
     return evidence
 
 
-def _find_gap(evidence: Evidence) -> Gap | None:
+def _find_gap(evidence: Evidence) -> InputGap | None:
     """Return what the input lacks for the pod's diagnosis; None if the diagnosis can be trusted."""
     pod = evidence.pod
     snapshot = evidence.snapshot
     diagnosis = diagnose(evidence)
-    missing_fields = lacking(pod, snapshot)
+    missing_fields = describe_missing_fields(pod, snapshot)
     unknown_of_pod = snapshot.unknown_fields_of(pod)
     if isinstance(diagnosis, KindsNotRead) and unknown_of_pod and quoted_reason(pod):
         return _gap_for_unread_kinds(diagnosis, pod, snapshot)
@@ -103,7 +103,7 @@ def _find_gap(evidence: Evidence) -> Gap | None:
     if evidence.placement is not None:
         return _gap_for_pod_with_node(diagnosis, pod, snapshot)
     if unknown.PHASE in unknown_of_pod:
-        return Gap.of(("the pod's state",))
+        return InputGap.of(("the pod's state",))
 
     # A pod with a nominated node may be waiting for the victims of its preemption to terminate. If
     # other pods or their states are unknown, finding no such victim proves nothing.
@@ -114,21 +114,21 @@ def _find_gap(evidence: Evidence) -> Gap | None:
         and lacks_pod_states
         and not terminating_victims(evidence.attempt.pod, evidence.cluster)
     ):
-        return Gap.of((f"the states of the pods on {nominated_node}",))
+        return InputGap.of((f"the states of the pods on {nominated_node}",))
     return _gap_in_replay(diagnosis, evidence)
 
 
-def _gap_for_unread_kinds(diagnosis: KindsNotRead, pod: Pod, snapshot: Snapshot) -> Gap:
+def _gap_for_unread_kinds(diagnosis: KindsNotRead, pod: Pod, snapshot: Snapshot) -> InputGap:
     """Return the gap for a pod that depends on kinds of objects which the input does not list."""
     kinds = diagnosis.kinds
     if PersistentVolumeClaim.kind_name not in kinds or any(claims_of(pod, snapshot)):
-        return Gap.of((f"the list of all {join_few_names(kinds)} objects",))
+        return InputGap.of((f"the list of all {join_few_names(kinds)} objects",))
     recorded = quoted_reason(pod)
     rules = (AFFINITY,) if "affinity rules" in recorded else ()
-    return Gap.of((*rules, "the pod's claims"), recorded=recorded)
+    return InputGap.of((*rules, "the pod's claims"), recorded=recorded)
 
 
-def _gap_for_pod_with_node(diagnosis: Diagnosis, pod: Pod, snapshot: Snapshot) -> Gap | None:
+def _gap_for_pod_with_node(diagnosis: Diagnosis, pod: Pod, snapshot: Snapshot) -> InputGap | None:
     """Return a gap if the input does not show how far a scheduled pod has started; else None."""
     unknown_of_pod = snapshot.unknown_fields_of(pod)
     lacks_progress = unknown.STATUSES in unknown_of_pod or unknown.EVENTS in unknown_of_pod
@@ -137,11 +137,11 @@ def _gap_for_pod_with_node(diagnosis: Diagnosis, pod: Pod, snapshot: Snapshot) -
         lacks_progress = lacks_progress or not events_of(snapshot, pod, "Scheduled")
     is_guess = pod.pending and lacks_progress and diagnosis.code in _CODES_FROM_STATUS
     if is_guess or unknown.PHASE in unknown_of_pod:
-        return Gap.of(("the pod's state",), "pods,events")
+        return InputGap.of(("the pod's state",), "pods,events")
     return None
 
 
-def _gap_in_replay(diagnosis: Diagnosis, evidence: Evidence) -> Gap | None:
+def _gap_in_replay(diagnosis: Diagnosis, evidence: Evidence) -> InputGap | None:
     """Return the gap for a pod without a node; None if its diagnosis can be trusted.
 
     `gap_in` compares the replay as a whole with the recorded message. This function adds the
@@ -160,7 +160,7 @@ def _gap_in_replay(diagnosis: Diagnosis, evidence: Evidence) -> Gap | None:
 
     # A failure in the Bind plugin shows that the real scheduler has found a node, too.
     only_binding_failed = code == "scheduler-disagrees" and confirming_text in recorded
-    if only_binding_failed and has_essentials and has_whole_nodes(snapshot):
+    if only_binding_failed and has_essentials and has_all_node_fields(snapshot):
         return _gap_in_storage_or_workload(code, evidence)
     if gap is not None and gap.matches_no_node:
         # The unknown affinity does not matter if the pod's known rules already exclude all nodes.
@@ -174,25 +174,25 @@ def _gap_in_replay(diagnosis: Diagnosis, evidence: Evidence) -> Gap | None:
     may_be_larger = message_differs and pod.spec.init_containers and code not in _CONFIRMING_TEXTS
     is_unconfirmed = recorded and confirming_text not in recorded
     if code in _CODES_OF_FITTING_PODS or (evaluates_nodes and (may_be_larger or is_unconfirmed)):
-        gap = gap or Gap.of(lacking(pod, snapshot))
+        gap = gap or InputGap.of(describe_missing_fields(pod, snapshot))
     if gap is None:
         return _gap_in_storage_or_workload(code, evidence)
 
     # There is a gap. If the known fields alone keep the pod from every node, name that obstacle
     # too. A host port may be no obstacle: two pods can share one on two unknown addresses.
     may_share_port = code == "host-port-in-use" and re.search("Insufficient|Too many", recorded)
-    knows_nodes = has_whole_nodes(snapshot) or code in _CODES_FROM_NODE_TABLE
+    knows_nodes = has_all_node_fields(snapshot) or code in _CODES_FROM_NODE_TABLE
     if evidence.situation in LACKS_A_NODE and has_essentials and knows_nodes and not may_share_port:
         return replace(gap, obstacle=diagnosis.reason(evidence))
     return gap
 
 
-def _gap_in_storage_or_workload(code: str, evidence: Evidence) -> Gap | None:
+def _gap_in_storage_or_workload(code: str, evidence: Evidence) -> InputGap | None:
     """Return a gap if the diagnosis needs unknown fields of the pod's storage or workload.
 
     `code` is the code of the diagnosis. Return None if no such field is needed.
     """
-    from kschedx.diagnosis.explain.diagnoses.storage.provisioners import free_volume
+    from kschedx.diagnosis.explain.diagnoses.storage.provisioners import bindable_volume_name
 
     pod = evidence.pod
     snapshot = evidence.snapshot
@@ -200,16 +200,17 @@ def _gap_in_storage_or_workload(code: str, evidence: Evidence) -> Gap | None:
         claim for _, claim in claims_of(pod, snapshot) if claim.status.phase != "Bound"
     ]
     if any(unknown.CLAIM_CLASS in snapshot.unknown_fields_of(claim) for claim in unbound_claims):
-        return Gap.of(("the class of its claim",))
+        return InputGap.of(("the class of its claim",))
     if code == "no-matching-volume" and any(
-        unknown.CLAIM_REQUEST in snapshot.unknown_fields_of(claim) and free_volume(claim, snapshot)
+        unknown.CLAIM_REQUEST in snapshot.unknown_fields_of(claim)
+        and bindable_volume_name(claim, snapshot)
         for claim in unbound_claims
     ):
-        return Gap.of(("what the claim requests",), "pvc,pv,sc")
+        return InputGap.of(("what the claim requests",), "pvc,pv,sc")
     if code.startswith("storage-") and snapshot.unknown_fields_in(CSIStorageCapacity):
-        return Gap.of(("the nodes of the storage capacities",), "csistoragecapacities")
+        return InputGap.of(("the nodes of the storage capacities",), "csistoragecapacities")
     if code == "outdated-node-rule" or _may_be_outdated(pod, snapshot):
-        return Gap.of(("the revisions of the pod's workload",), "rc,sts,ds,pods")
+        return InputGap.of(("the revisions of the pod's workload",), "rc,sts,ds,pods")
     return None
 
 

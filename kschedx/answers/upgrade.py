@@ -12,20 +12,23 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from kschedx.advice.kubectl import checks
 from kschedx.advice.problems.change_fixes import ChangeFixes
-from kschedx.answers.assessed_with_use import assess_with_use
-from kschedx.answers.change_fixes import fixes_of
+from kschedx.answers.assessed_with_use import assess_with_pod_metrics
+from kschedx.answers.change_fixes import search_change_fixes
 from kschedx.answers.limited import with_work_limit
 from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.base.errors import KschedxError
 from kschedx.base.parallel import ParallelMap, map_sequentially
 from kschedx.base.record import field, replace
 from kschedx.changes.detection.assess import assess
-from kschedx.changes.detection.card import answer_rows
+from kschedx.changes.detection.card import card_rows_with_grace_periods
 from kschedx.changes.detection.if_harmless import answer_outlook
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
 from kschedx.changes.detection.rollout_result import RolloutResult
 from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
-from kschedx.changes.scenarios.rollout.assumptions import assumption_on_grace, plain_assumptions
+from kschedx.changes.scenarios.rollout.assumptions import (
+    assumption_on_grace_period,
+    general_assumptions,
+)
 from kschedx.changes.scenarios.rollout.change import (
     differences,
 )
@@ -37,7 +40,7 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.rollable import Rollable, as_rollable
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.clock import Timing, format_duration
-from kschedx.model.cluster.mutations.addition import assumptions_on
+from kschedx.model.cluster.mutations.addition import describe_additions
 from kschedx.model.cluster.mutations.new_pod import assumption_on_webhooks
 from kschedx.model.cluster.ownership import (
     Owner,
@@ -82,7 +85,7 @@ class UpgradeOptions(AssessmentOptions, kw_only=True):
     """
     with_outlook: bool = True
     """Whether the report says in which state the change ends. That may take another simulation."""
-    spread: ParallelMap = map_sequentially
+    parallel_map: ParallelMap = map_sequentially
     """The function that runs the simulations of many workloads, possibly in parallel."""
     on_settled: OnSettled[RolloutReport] = ignore_unfinished
     """A callback that gets the unfinished report, to show it while fixes are searched for."""
@@ -119,16 +122,20 @@ def simulate_upgrade(
         )
         return assess(rollout, options)
 
-    # `assess_with_use` may request the pods' resource usage from the live cluster. A caller that
-    # passes a control plane simulates many rollouts, which must not each send such requests.
-    result = assess_in(snapshot) if control_plane else assess_with_use(assess_in, snapshot, setup)
+    # `assess_with_pod_metrics` may request the pods' resource usage from the live cluster. A caller
+    # that passes a control plane simulates many rollouts, which must not each send such requests.
+    result = (
+        assess_in(snapshot)
+        if control_plane
+        else assess_with_pod_metrics(assess_in, snapshot, setup)
+    )
     report = rollout_report(result, setup, options)
     if not options.fixes:
         return report
     # If the rollout may get stuck, the search for fixes can add rows, so only the verdict is final.
     may_get_stuck = report.outcome.finding
     options.on_settled(report, Settled.VERDICT if may_get_stuck else Settled.ROWS)
-    fixes = fixes_of(result, wants_all=options.all_fixes)
+    fixes = search_change_fixes(result, wants_all=options.all_fixes)
     return rollout_with_fixes(report, result, fixes, options)
 
 
@@ -147,9 +154,9 @@ def rollout_report(result: ChangeResult, setup: Setup, options: UpgradeOptions) 
         prediction=analysis.prediction(result.effects),
         cause=rollout.cause,
         symptom=rollout.summary.symptom,
-        rows=answer_rows(result, *shared_rows(options, snapshot, setup)),
+        rows=card_rows_with_grace_periods(result, *shared_rows(options, snapshot, setup)),
         outlook=answer_outlook(result) if options.with_outlook else "",
-        ends_well=result.ends_well,
+        ends_well=result.is_ok_but_for_doubts,
         effects=rollout.effects,
         under_way=analysis.is_under_way,
         needs_recovery=rollout.needs_recovery,
@@ -160,16 +167,16 @@ def rollout_report(result: ChangeResult, setup: Setup, options: UpgradeOptions) 
         replicas=simulated.wanted,
         strategy=simulated.item.strategy_summary,
         controller_basis=simulated.controller.basis,
-        written_from_source=simulated.controller.written_from_source,
+        written_from_source=simulated.controller.untested_features,
         scheduler=scheduler.name,
         version_assumed=setup.version_assumed and scheduler is setup.scheduler,
         outcome=rollout.outcome,
         worst=worst,
-        best=describe(analysis.best) if analysis.has_both_ends else None,
+        best=describe(analysis.best) if analysis.differs_between_runs else None,
         search=result.search,
         new_pod=stuck.new_pod,
         new_pods=analysis.arrivals,
-        long_grace=any(assumption_on_grace(simulated)),
+        long_grace=any(assumption_on_grace_period(simulated)),
         assumptions=tuple(_describe_assumptions(analysis, setup, options)),
     )
 
@@ -212,7 +219,7 @@ def rollout_with_fixes(
     return replace(
         report,
         searched=True,
-        check=fixes.or_check(check).check,
+        check=fixes.with_check_if_empty(check).check,
         already_pending=min(already_pending, default=""),
         rows=in_label_order(rows),
         avoid=fixes.avoid,
@@ -236,8 +243,8 @@ def _describe_assumptions(
         node_start = format_duration(setup.autoscaler.node_start_seconds)
         yield f"the autoscaler's new nodes are ready after {node_start}"
     yield NO_NEW_PODS if analysis.arrivals is None else analysis.arrivals.message
-    yield from dict.fromkeys((*plain_assumptions(simulated), *analysis.assumptions))
-    yield from assumptions_on([analysis.admitted_pod], assumed=False)
+    yield from dict.fromkeys((*general_assumptions(simulated), *analysis.assumptions))
+    yield from describe_additions([analysis.admitted_pod], assumed=False)
     yield from assumption_on_webhooks(analysis.admitted_pod, simulated.rollout.snapshot)
     yield from (row.text for row in options.rows)
     yield from options.assumptions

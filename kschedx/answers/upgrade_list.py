@@ -136,7 +136,7 @@ def simulate_all(
         return summaries
 
     parts = split_into_parts(workloads, _MIN_WORKLOADS_FOR_PARALLEL)
-    summaries_by_part = options.spread(simulate_part, parts, on_progress)
+    summaries_by_part = options.parallel_map(simulate_part, parts, on_progress)
     on_progress("workloads", len(workloads), len(workloads))
     rollouts = [summary for summaries in summaries_by_part for summary in summaries]
     stuck_names = {summary.workload for summary in rollouts if summary.outcome.finding}
@@ -162,7 +162,7 @@ def simulate_all(
 
     new_nodes = new_nodes_by_size(cluster)[:_MAX_NODE_SIZES] if stuck else []
     is_worth_parallel = new_nodes and len(stuck) >= _MAX_ROLLOUTS_WITH_EXTRA_NODE
-    map_function = options.spread if is_worth_parallel else map_sequentially
+    map_function = options.parallel_map if is_worth_parallel else map_sequentially
     helped_counts = map_function(count_helped, new_nodes, on_progress)
     is_all_proved = all(rollout.proved for rollout in rollouts)
     return RolloutList(
@@ -354,7 +354,7 @@ def simulate_together(
     )
 
 
-def not_simulated(setup: Setup, workloads: Iterable[ObjectName], why: str) -> RolloutList:
+def report_not_simulated(setup: Setup, workloads: Iterable[ObjectName], why: str) -> RolloutList:
     """Return a report that lists the workloads as not checked, with `why` as the reason."""
     return RolloutList(
         scheduler=setup.scheduler.name,
@@ -373,7 +373,7 @@ def _summarize_rollout(
     may_get_stuck = report.outcome.finding
     reason = run.reason or (report.strategy if may_get_stuck else "")
     if report.new_pod is not None:
-        reason = f"{report.condition}, {run.reason}"
+        reason = f"{report.stuck_condition}, {run.reason}"
     cause = report.cause
     if may_get_stuck and run.named_step:
         cause = f"at {run.named_step}, {cause}"

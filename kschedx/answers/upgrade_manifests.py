@@ -13,10 +13,10 @@ from kschedx.advice.candidate import Candidate
 from kschedx.advice.fix import Fix
 from kschedx.advice.problems.refusal_message import refusal_message
 from kschedx.advice.remedies.corrections.refused_fields import refusals_with_fixes
-from kschedx.advice.remedies.manifest_steps import step_against_reset
+from kschedx.advice.remedies.manifest_steps import step_against_replicas_reset
 from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
-from kschedx.answers.upgrade_list import not_simulated, simulate_together
+from kschedx.answers.upgrade_list import report_not_simulated, simulate_together
 from kschedx.base.errors import KschedxError, UsageError
 from kschedx.base.record import Record, replace
 from kschedx.base.words import as_sentence, join_names
@@ -26,7 +26,7 @@ from kschedx.changes.deploy.manifests.removals import find_unknown_removals
 from kschedx.changes.deploy.manifests.simulated import apply_non_workloads
 from kschedx.changes.deploy.target import NEW, Target
 from kschedx.changes.detection.refusals.fields import (
-    conflict_of,
+    apply_conflict_origin,
     invalid_fields,
 )
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
@@ -45,7 +45,7 @@ from kschedx.output.reports.upgrade import (
     RolloutList,
     RolloutReport,
     RolloutSummary,
-    unchecked_objects,
+    doubts_on_unchecked_objects,
 )
 
 Answer = RolloutReport | RolloutList
@@ -87,7 +87,9 @@ def simulate_manifests(
 
     unsimulated = _find_unsimulated_objects(plan)
     if unsimulated and not any(target.before and target.rollable for target in plan.targets):
-        return not_simulated(setup, unsimulated, "; ".join(dict.fromkeys(unsimulated.values())))
+        return report_not_simulated(
+            setup, unsimulated, "; ".join(dict.fromkeys(unsimulated.values()))
+        )
 
     refusals_by_plan = [
         list(_describe_refusals(variant, selection, setup)) for variant in possible_plans
@@ -114,21 +116,23 @@ def simulate_manifests(
     not_checked = (*_one_off_objects(plan), *custom_resources, *unsimulated)
     answer = replace(_mark_not_checked(answer, doubts), not_checked=not_checked)
     if isinstance(answer, RolloutReport):
-        return _with_doubts(answer, unchecked_objects(not_checked))
+        return _with_doubts(answer, doubts_on_unchecked_objects(not_checked))
     return answer
 
 
 def _find_unsimulated_objects(plan: ApplyPlan) -> dict[ObjectName, str]:
     """Return the custom resources and workloads that cannot be simulated, each with the reason."""
     reasons = {
-        resource.shown: resource.unchecked for resource in plan.resources if resource.unchecked
+        resource.shown: resource.why_unchecked
+        for resource in plan.resource_changes
+        if resource.why_unchecked
     }
-    for resource in plan.resources:
+    for resource in plan.resource_changes:
         if resource.stages:  # The resource runs once, like an Argo Workflow.
             reasons[resource.shown] = "a run has no rollout"
     for target in plan.targets:
-        if target.unread:
-            reasons[target.shown] = target.why_not_simulated
+        if target.unread_controller:
+            reasons[target.shown_name] = target.why_not_simulated
     return reasons
 
 
@@ -139,13 +143,15 @@ def _find_doubts_about_completion(plan: ApplyPlan, answer: Answer) -> dict[Objec
     effect kschedx does not know.
     """
     succeeding = {
-        name for name, outcome in _outcome_by_workload(answer).items() if not outcome.stops
+        name for name, outcome in _outcome_by_workload(answer).items() if not outcome.may_not_finish
     }
     doubts: dict[ObjectName, Summary] = {}
     for target in plan.targets:
-        if target.conflicts and target.shown in succeeding:
-            why = f"{target.conflicts} needs --force-conflicts: {conflict_of(target).label}"
-            doubts[target.shown] = Summary(
+        if target.conflicts and target.shown_name in succeeding:
+            why = (
+                f"{target.conflicts} needs --force-conflicts: {apply_conflict_origin(target).label}"
+            )
+            doubts[target.shown_name] = Summary(
                 "the upgrade may fail with a conflict", (Row(Label.WHY, why),)
             )
     for name, why in plan.unknown_fields:
@@ -174,9 +180,9 @@ def _one_off_objects(plan: ApplyPlan) -> list[ObjectName]:
     """
     names = [ObjectName.of(hook.item) for hook in plan.manifests.hooks]
     for target in plan.targets:
-        is_created = target.change == NEW and target.shown == ObjectName.of(target.item)
+        is_created = target.change == NEW and target.shown_name == ObjectName.of(target.item)
         if is_created and runs_to_completion(target.item):
-            names.append(target.shown)
+            names.append(target.shown_name)
     return list(dict.fromkeys(names))
 
 
@@ -205,7 +211,7 @@ def _choose_workloads(
     if selection.stored is not None:
         owner = Owner.of(selection.stored)
         if owner not in {target.owner for target in with_rollouts}:
-            names = join_names([str(target.shown) for target in targets])
+            names = join_names([str(target.shown_name) for target in targets])
             name = f"{owner.kind.lower()}/{owner.namespace}/{owner.name}"
             raise KschedxError("no-such-workload", f"--to has no {name}", hint=names or None)
         return [owner]
@@ -301,7 +307,7 @@ def _simulate_plan(
         rows=(
             *_scaling_rows(plan, reported),
             *(Row(Label.NOTE, note) for note in plan.notes()),
-            *(Row(Label.UNSURE, limit) for limit in plan.limits()),
+            *(Row(Label.UNSURE, limit) for limit in plan.notes_on_limits()),
         ),
         assumptions=(_ONE_OFF_ASSUMPTION,) if _one_off_objects(plan) else (),
     )
@@ -321,16 +327,20 @@ def _scaling_rows(plan: ApplyPlan, simulated: Sequence[Rollable]) -> Iterator[Ro
         if (scaling := target.scaling) is None:
             continue
         if scaling.drops:
-            yield Row(Label.AUTOSCALER, scaling.afterwards)
+            yield Row(Label.AUTOSCALER, scaling.clause_after_drop)
         if scaling.drops and scaling.cause:
             yield Row(Label.WHY, scaling.cause)
         if scaling.drops and scaling.reset:
-            step = step_against_reset(scaling.reset)
+            step = step_against_replicas_reset(scaling.reset)
             yield Row(Label.FIX, Fix.of(Candidate.of_manual_step(step)).action_as_clause)
             yield from (Row(Label.FIX, row.text) for row in step.notes)
         uses_autoscaled_replicas = simulated_replicas.get(target.owner) == scaling.final
         if uses_autoscaled_replicas and scaling.final != scaling.applied:
-            yield Row(Label.NOTE, scaling.tested_with(str(target.shown)), is_detail=scaling.drops)
+            yield Row(
+                Label.NOTE,
+                scaling.describe_tested_replicas(str(target.shown_name)),
+                is_detail=scaling.drops,
+            )
 
 
 def _outcome_by_workload(answer: Answer) -> dict[ObjectName, RolloutOutcome]:
@@ -351,8 +361,8 @@ def _find_uncertain_rollouts(
     for name, outcome in _outcome_by_workload(keeping).items():
         if refused:
             yield name, Summary("the API server may refuse it", (Row(Label.WHY, refused),))
-        elif outcome.stops != outcomes_if_removed[name].stops:
-            verb = "keeps" if outcome.stops else "drops"
+        elif outcome.may_not_finish != outcomes_if_removed[name].may_not_finish:
+            verb = "keeps" if outcome.may_not_finish else "drops"
             cause = f"it may get stuck if the cluster {verb} what the manifests leave out"
             yield name, Summary(cause)
 

@@ -12,15 +12,15 @@ from functools import partial
 from kschedx.advice.problems.refusal_message import refusal_message
 from kschedx.answers.resource_pods import find_resource
 from kschedx.answers.setup import Setup
-from kschedx.answers.targets import find_of_kind
+from kschedx.answers.targets import find_pod_or_workload_of_kind
 from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
-from kschedx.answers.upgrade_list import not_simulated
+from kschedx.answers.upgrade_list import report_not_simulated
 from kschedx.answers.upgrade_manifests import SelectedWorkload, simulate_manifests
 from kschedx.base.errors import KschedxError, UsageError
 from kschedx.base.record import Record, replace
 from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.changes.deploy.manifests.plan import ManifestChange
-from kschedx.changes.deploy.operated.pod_sets import resources_in
+from kschedx.changes.deploy.operated.pod_sets import custom_resources_in
 from kschedx.changes.scenarios.rollout.change import (
     default_change,
     rollables,
@@ -36,27 +36,33 @@ from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.cluster.operated.places import ResourcePart
 from kschedx.model.cluster.operated.pod_requests import raised_limits, refused_request
 from kschedx.model.cluster.operated.pod_sets import with_value
-from kschedx.model.cluster.operators import Operated, operator_of_pod
+from kschedx.model.cluster.operators import OperatorResource, operator_of_pod
 from kschedx.model.cluster.ownership import (
-    labelled_owner,
+    describe_unread_kind,
     unread_owner,
     users_of_template,
-    why_unread,
+    workload_named_by_label,
 )
 from kschedx.model.cluster.references import ObjectName
-from kschedx.model.ecosystem.compared_operators import COMPARED
+from kschedx.model.ecosystem.compared_operators import COMPARED_OPERATORS
 from kschedx.model.ecosystem.custom_resources import pod_making_kind
 from kschedx.model.ecosystem.operators import NO_SCALE_DOWN, OWNER_KINDS
 from kschedx.model.ecosystem.owner_kind import RESOURCES
-from kschedx.model.ecosystem.pod_replacement import PARTS, REPLACEMENTS
+from kschedx.model.ecosystem.pod_replacement import PARENT_RESOURCES, REPLACEMENTS
 from kschedx.model.snapshot.bare_names import full_name, matches_by_name
 from kschedx.model.snapshot.custom_resources import TYPES, CustomResource
-from kschedx.model.snapshot.kinds import OPERATED, ROLLABLE_KINDS, ROLLED_OUT, find_kind, parse_kind
+from kschedx.model.snapshot.kinds import (
+    OPERATOR_KINDS,
+    ROLLABLE_KINDS,
+    ROLLED_OUT,
+    find_kind,
+    parse_kind,
+)
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.settled import Settled
 from kschedx.output.reports.upgrade import CANNOT_SIMULATE, RolloutList, RolloutReport
 from kschedx.replay.apiserver.write import Write
-from kschedx.replay.simulate.named_pods import MAX_SET_SIZE, named_pods
+from kschedx.replay.simulate.named_pods import MAX_SET_SIZE, derive_operator_workloads
 
 
 class RequestedChange(Record):
@@ -99,9 +105,9 @@ def find_workload(snapshot: Snapshot, target: str, namespace: str | None) -> Rol
         first_part, second_slash, second_part = rest.partition("/")
         if second_slash:
             namespace = first_part
-        item = find_of_kind(snapshot, kind, second_part or first_part, namespace)
+        item = find_pod_or_workload_of_kind(snapshot, kind, second_part or first_part, namespace)
         # If the StatefulSet belongs to a LeaderWorkerSet, that owner decides how it rolls out.
-        item = labelled_owner(item, snapshot) or item
+        item = workload_named_by_label(item, snapshot) or item
         assert isinstance(item, Rollable)
         return item
 
@@ -166,7 +172,11 @@ def _build_changed_resource(item: NamedPods, snapshot: Snapshot) -> ResourcePart
     group_and_kind = (item.group, item.resource_kind)
     containers = item.template.spec.containers
     main = next((container for container in containers if container.name == item.container), None)
-    if group_and_kind not in COMPARED or OWNER_KINDS[group_and_kind].parts or main is None:
+    if (
+        group_and_kind not in COMPARED_OPERATORS
+        or OWNER_KINDS[group_and_kind].parts
+        or main is None
+    ):
         return None
     stored = snapshot.custom_resource(*group_and_kind, item.namespace, item.name)
     path = OWNER_KINDS[group_and_kind].read_paths[RESOURCES]
@@ -203,7 +213,7 @@ class _OperatedTarget(Record):
 
     def is_called(self, word: str) -> bool:
         """Return whether `word` is a name for this object's kind."""
-        return Operated(self.group, self.name.kind, self.name.name).is_called(word)
+        return OperatorResource(self.group, self.name.kind, self.name.name).has_kind_named(word)
 
     def scaled_to(self, replicas: int, snapshot: Snapshot) -> NamedPods:
         """Return the workload with `replicas` pods in its StatefulSet, or in each of its shards.
@@ -224,7 +234,7 @@ class _OperatedTarget(Record):
         if not 0 < replicas <= MAX_SET_SIZE:
             raise UsageError("no-replicas", f"{self.name} takes 1 to {MAX_SET_SIZE} replicas here")
         for member in item.members:
-            item = item.with_set_size(member.name, replicas)
+            item = item.with_stateful_set_size(member.name, replicas)
         return item
 
 
@@ -281,9 +291,12 @@ def _find_paused(snapshot: Snapshot, target: str, namespace: str | None) -> Cust
     kind_word, namespace, name = _split_target(target, namespace)
     paused = [
         resource
-        for resource in resources_in(snapshot)
-        if resource.name == name and namespace in (None, resource.namespace) and resource.pause
-        if kind_word is None or Operated(resource.group, resource.kind, name).is_called(kind_word)
+        for resource in custom_resources_in(snapshot)
+        if resource.name == name
+        and namespace in (None, resource.namespace)
+        and resource.pause_clause
+        if kind_word is None
+        or OperatorResource(resource.group, resource.kind, name).has_kind_named(kind_word)
     ]
     if not paused:
         return None
@@ -316,14 +329,16 @@ def _find_operator_of_stateful_set(
     if stateful_set.replaces_pods:
         return None
     controller = (stateful_set.kind, stateful_set.name)
-    for item in named_pods(snapshot):
+    for item in derive_operator_workloads(snapshot):
         pod_names = [
             pod.name
             for pod in item.pods
             if (pod.controller.kind, pod.controller.name) == controller
         ]
         if pod_names and item.namespace == stateful_set.namespace:
-            return _OperatedTarget(ObjectName.of(stateful_set), "apps", item.selecting(pod_names))
+            return _OperatedTarget(
+                ObjectName.of(stateful_set), "apps", item.with_selected_pods(pod_names)
+            )
     return None
 
 
@@ -332,18 +347,18 @@ def _list_operated_targets(snapshot: Snapshot) -> Iterator[_OperatedTarget]:
 
     A part is a custom resource of its own, such as a KafkaNodePool of a Kafka.
     """
-    for item in named_pods(snapshot):
+    for item in derive_operator_workloads(snapshot):
         yield _OperatedTarget(ObjectName.of(item), item.group, item)
         pod_names_by_part: dict[ObjectName, list[str]] = {}
         for named_pod in item.pods:
             pod = snapshot.get(Pod, f"{item.namespace}/{named_pod.name}")
             owner = operator_of_pod(pod, snapshot) if pod is not None else None
-            if owner is not None and (owner.group, owner.kind) in PARTS:
+            if owner is not None and (owner.group, owner.kind) in PARENT_RESOURCES:
                 name = ObjectName(owner.kind, item.namespace, owner.name)
                 pod_names_by_part.setdefault(name, []).append(named_pod.name)
         for name, pod_names in sorted(pod_names_by_part.items()):
             if name != ObjectName.of(item):
-                yield _OperatedTarget(name, item.group, item.selecting(pod_names))
+                yield _OperatedTarget(name, item.group, item.with_selected_pods(pod_names))
 
 
 def _parse_custom_resource_name(target: str, namespace: str | None) -> ObjectName | None:
@@ -353,7 +368,7 @@ def _parse_custom_resource_name(target: str, namespace: str | None) -> ObjectNam
     """
     kind_word, *names = target.split("/")
     known_kind = find_kind(kind_word)
-    may_be_operated = known_kind is None or known_kind in OPERATED
+    may_be_operated = known_kind is None or known_kind in OPERATOR_KINDS
     kind = pod_making_kind(kind_word) if names and may_be_operated else None
     if kind is None or not all(names):
         return None
@@ -400,10 +415,10 @@ def _answer_if_unread_or_paused(
     Return None for any other target.
     """
     if unread := _unread_custom_workload(snapshot, target, namespace):
-        return not_simulated(setup, [unread], why_unread(unread.kind))
+        return report_not_simulated(setup, [unread], describe_unread_kind(unread.kind))
     if change.to is None and (item := _find_paused(snapshot, target, namespace)):
         why = f"it is {item.paused_as} and has no pods to replace"
-        return not_simulated(setup, [ObjectName.of(item)], why)
+        return report_not_simulated(setup, [ObjectName.of(item)], why)
     return None
 
 
@@ -448,7 +463,7 @@ def _simulate_operated(
         item = operated.scaled_to(change.replicas, snapshot)
         owner_kind = OWNER_KINDS.get((operated.item.group, operated.item.resource_kind))
         if owner_kind and not owner_kind.scales_down and item.replicas < operated.item.replicas:
-            return not_simulated(setup, [operated.name], NO_SCALE_DOWN)
+            return report_not_simulated(setup, [operated.name], NO_SCALE_DOWN)
         item = apply_requested_change(item, replace(change, replicas=None), snapshot)
 
     def on_settled(report: RolloutReport, settled: Settled) -> None:
@@ -487,7 +502,7 @@ def simulate_change(
         and (operated := _resolve_if_operated(snapshot, name, namespace, change))
     ):
         return _simulate_operated(operated, change, snapshot, setup, options)
-    has_operated_kind = name and find_kind(name.partition("/")[0]) in OPERATED
+    has_operated_kind = name and find_kind(name.partition("/")[0]) in OPERATOR_KINDS
     if name and has_operated_kind and change.to:
         operated = _find_operated_target(snapshot, name, namespace)
         if operated:
@@ -499,11 +514,11 @@ def simulate_change(
         custom := _parse_custom_resource_name(name, namespace)
         or _find_owner_of_unknown_kind(snapshot, name, namespace)
     ):
-        return not_simulated(setup, [custom], _explain_unsimulated_resource(custom, change))
+        return report_not_simulated(setup, [custom], _explain_unsimulated_resource(custom, change))
 
     old = None if name is None else find_workload(snapshot, name, namespace)
     if old is not None and (owner := unread_owner(old, snapshot)):
-        return not_simulated(setup, [ObjectName(*owner)], why_unread(owner.kind))
+        return report_not_simulated(setup, [ObjectName(*owner)], describe_unread_kind(owner.kind))
     # An Argo Rollout can borrow the pod template of a Deployment, which then usually has no
     # replicas. In that case, the report is about the Rollout.
     template_users = users_of_template(old, snapshot) if old and change.replicas is None else []
@@ -515,9 +530,9 @@ def simulate_change(
     assert old is not None
     new = _apply_edits_or_restart(old, change, snapshot)
     if snapshot.dry_runs is not None:  # With --dry-run=server, the real API server has a say.
-        from kschedx.answers.written_objects import as_asked
+        from kschedx.answers.written_objects import with_dry_run_result
 
-        new, write = as_asked(old, new, snapshot, setup)
+        new, write = with_dry_run_result(old, new, snapshot, setup)
         options = replace(options, writes=[write])
     changed_users = tuple(user.with_template(new.template) for user in template_users)
     options = replace(options, also=options.also + changed_users)
@@ -526,7 +541,7 @@ def simulate_change(
 
 def _explain_unsimulated_resource(resource: ObjectName, change: RequestedChange) -> str:
     """Return the reason why the rollout of a custom resource is not simulated."""
-    is_supported_kind = any(resource.kind == kind for _, kind in (*REPLACEMENTS, *PARTS))
+    is_supported_kind = any(resource.kind == kind for _, kind in (*REPLACEMENTS, *PARENT_RESOURCES))
     if change.to is None and is_supported_kind:
         return "its pods or their owners were not read"
     return CANNOT_SIMULATE

@@ -16,11 +16,11 @@ from kschedx.diagnosis.explain.rejections.blockers import causes_of
 from kschedx.diagnosis.explain.reported.agreement import (
     Agreement,
     AgreementStatus,
-    Replayed,
-    compare,
+    ReplayedResult,
+    compare_with_recorded,
 )
 from kschedx.model.api.node import Node
-from kschedx.model.api.pod import MIRROR, Pod
+from kschedx.model.api.pod import MIRROR_POD_ANNOTATION, Pod
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.references import PodReference
@@ -101,11 +101,15 @@ class _Verifier:
         view = self.cluster.waiting[pod.key]
         attempt = self._scheduler.attempt(view, self.cluster, every_rule=False)
         self._not_modelled.update(attempt.not_modelled)
-        agreement = compare(
-            pod, Replayed.of(attempt, has_what_if_changes=self.cluster.snapshot.has_what_if_changes)
+        agreement = compare_with_recorded(
+            pod,
+            ReplayedResult.of(
+                attempt, has_what_if_changes=self.cluster.snapshot.has_what_if_changes
+            ),
         )
-        # `instead_of` is the cluster's version if kschedx replays another one in its place.
-        if agreement.same_reasons and (version := self._setup.server.instead_of):
+        # `unsupported_version` is the cluster's version if kschedx replays another one in its
+        # place.
+        if agreement.same_reasons and (version := self._setup.server.unsupported_version):
             return _not_comparable(f"the same reasons, in the wording of {version}")
         if agreement.status is AgreementStatus.DIFFERS and self.cluster.snapshot.lacks_pods:
             return _not_comparable("the pods of other namespaces were not read")
@@ -118,7 +122,9 @@ class _Verifier:
             why_not = self._why_not_checked(pod)
             if why_not:
                 self._not_checked.append(SkippedPod(PodReference.of(pod), why_not))
-            elif MIRROR not in pod.metadata.annotations:  # Static pods bypass the scheduler.
+            elif (
+                MIRROR_POD_ANNOTATION not in pod.metadata.annotations
+            ):  # Static pods bypass the scheduler.
                 self._replay_on_node(pod)
             self._on_progress("placed pods", done, len(pods))
 
@@ -166,11 +172,11 @@ class _Verifier:
         volumes = pod.pod.spec.volumes
         if any(volume.persistent_volume_claim or volume.ephemeral for volume in volumes):
             node_without_pod = node.without((pod,))
-            return self._scheduler.rules(pod, self.cluster.with_node(node_without_pod)).drift_on(
-                node_without_pod
-            )
+            return self._scheduler.rules(
+                pod, self.cluster.with_node(node_without_pod)
+            ).verdicts_on_own_node(node_without_pod)
         # For other pods, it is much cheaper to adjust the rules of the unchanged cluster.
-        return self._get_cached_rules(pod).drift_on(node, removed=(pod,))
+        return self._get_cached_rules(pod).verdicts_on_own_node(node, removed=(pod,))
 
     def _get_cached_rules(self, pod: PodView) -> Rules:
         """Return the pod's scheduling rules.

@@ -147,7 +147,7 @@ def _main_cause_code(evidence: Evidence, diagnosis: Diagnosis, obstacles: Obstac
         # among the causes that the diagnosis is about, and else take the most common of those.
         diagnosis_folder = type(diagnosis).__module__.split(".")[-2]
         stages = _STAGES_BY_FOLDER.get(diagnosis_folder, ())
-        node_groups = [group for group in evidence.funnel.left if group.stage in stages]
+        node_groups = [group for group in evidence.funnel.remaining_groups if group.stage in stages]
         node_groups.sort(key=lambda group: -len(group.nodes))
         codes = [group.cause.code for group in node_groups]
         first_code = obstacles.blockers[0].cause.code

@@ -12,14 +12,14 @@ from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from kschedx.answers.grouping import grouped_report, grouping_key, groups_of
+from kschedx.answers.grouping import group_by_reasons, grouped_report, grouping_key
 from kschedx.answers.limited import with_work_limit
 from kschedx.answers.overview_notes import crash_rows, crashing_pods, held_node_rows, nodes_held_by
-from kschedx.answers.replay import AllReplays, Explained, Replay, map_pending, pods_in
+from kschedx.answers.replay import AllReplays, ExplainedPod, Replay, map_pending, pods_in
 from kschedx.answers.resource_pods import ResourcePods, find_resource
 from kschedx.answers.setup import Setup
 from kschedx.answers.subjects import (
-    OTHER_WORDS,
+    OTHER_SUBJECT_WORDS,
     effect_on_cron_job,
     faulty_workloads,
     find_other_subject,
@@ -28,7 +28,13 @@ from kschedx.answers.subjects import (
     subject_for,
     with_tested_fixes,
 )
-from kschedx.answers.targets import find_node, find_target, means_all_pods, scaled_target, with_kind
+from kschedx.answers.targets import (
+    complete_target_with_kind,
+    find_node,
+    find_target,
+    means_all_pods,
+    resolve_hpa_target,
+)
 from kschedx.answers.why_additions import (
     add_nearby_reports,
     add_overview_and_doubts,
@@ -73,7 +79,7 @@ from kschedx.output.reports.why import WhyReport, dead_node_rows
 
 if TYPE_CHECKING:
     from kschedx.answers.admission import Admissions
-    from kschedx.diagnosis.explain.kueue.owners import Queued
+    from kschedx.diagnosis.explain.kueue.owners import QueuedJob
 
 
 class WhyQuestion(Record):
@@ -123,10 +129,10 @@ def why(
         question = replace(question, target=None)
     question = replace(question, target=_resolve_target(question, snapshot, setup))
     if setup.read_metrics is not None:  # A live cluster can also tell what the pods really use.
-        from kschedx.answers.live_use import with_use_near
+        from kschedx.answers.live_use import with_metrics_near
 
         pods = _find_pods_in_question(question, snapshot, setup)
-        snapshot, setup = with_use_near(pods, snapshot, setup)
+        snapshot, setup = with_metrics_near(pods, snapshot, setup)
     replays = AllReplays(snapshot, setup, on_progress)
     if question.target is None:  # An overview is only shown when it is complete.
         question = question.without_previews()
@@ -135,7 +141,7 @@ def why(
     adds_overview_fixes = question.with_fixes and report.is_overview and not snapshot.unknown
     if not adds_overview_fixes:
         return report
-    from kschedx.answers.overview_fixes import with_fixes
+    from kschedx.answers.overview_fixes import with_overview_fixes
 
     def answer_for(target: str) -> WhyReport:
         # Compute the full answer: a row for several workloads may show another fix than the first.
@@ -144,7 +150,7 @@ def why(
         )
         return _build_report(row_question, replays)
 
-    return with_fixes(report, replays, answer_for)
+    return with_overview_fixes(report, replays, answer_for)
 
 
 def _resolve_target(question: WhyQuestion, snapshot: Snapshot, setup: Setup) -> str | None:
@@ -160,7 +166,7 @@ def _resolve_target(question: WhyQuestion, snapshot: Snapshot, setup: Setup) -> 
         asked_key = f"{namespace or question.namespace or workload.namespace}/{name}"
         if key == asked_key and key not in snapshot.all(Pod):
             return f"{workload.kind.lower()}/{workload.namespace}/{workload.name}"
-    return scaled_target(snapshot, question.target, question.namespace)
+    return resolve_hpa_target(snapshot, question.target, question.namespace)
 
 
 def _find_pods_in_question(
@@ -194,11 +200,11 @@ def _explain_question(question: WhyQuestion, replays: AllReplays) -> WhyReport:
     is_open_question = question.target is None and question.selector.empty
     if not (is_pasted_text and is_open_question):
         return _explain_target(question, replays)
-    from kschedx.answers.excerpt_subject import only_subject, with_rest_of_excerpt
+    from kschedx.answers.excerpt_subject import guess_target, with_rest_of_excerpt
 
     # Pasted text is often about one object, which the user then need not name.
     namespace, pods = pods_in(snapshot, question.namespace)
-    target = only_subject(pods, snapshot, namespace)
+    target = guess_target(pods, snapshot, namespace)
     report = _explain_target(replace(question, target=target), replays)
     return with_rest_of_excerpt(report, target, namespace, replays.any_cluster)
 
@@ -208,7 +214,7 @@ def _explain_target(question: WhyQuestion, replays: AllReplays) -> WhyReport:
     snapshot = replays.snapshot
     if question.target is None:
         return _explain_all_pending(question, replays)
-    admissions = admissions_of(replays)
+    admissions = kueue_admissions_of(replays)
     target_name = with_full_kind(question.target, snapshot)
     target = _find_target(snapshot, target_name, question.namespace, admissions)
     if isinstance(target, Namespace) and not target.metadata.deletion_timestamp:
@@ -223,7 +229,9 @@ def _explain_target(question: WhyQuestion, replays: AllReplays) -> WhyReport:
         report = replace(report, asked=str(target[0].owner), names_queued=True)
         queued = target
     else:
-        queued = admissions.of(_object_admitted_by_kueue(target, snapshot)) if admissions else []
+        queued = (
+            admissions.jobs_of(_object_admitted_by_kueue(target, snapshot)) if admissions else []
+        )
         if queued:
             # Kueue's part may come first in the answer and renumber the fixes, so show no preview.
             question = replace(question.without_previews(), for_short_screen=False)
@@ -254,7 +262,7 @@ def _object_admitted_by_kueue(
     return target
 
 
-def admissions_of(replays: AllReplays) -> Admissions | None:
+def kueue_admissions_of(replays: AllReplays) -> Admissions | None:
     """Return the explainer of Kueue's admission; None if the snapshot shows no sign of Kueue."""
     snapshot = replays.snapshot
     has_queue_label = (QUEUE_LABEL in job.metadata.labels for job in snapshot.all(Job).values())
@@ -267,21 +275,21 @@ def admissions_of(replays: AllReplays) -> Admissions | None:
 
 def _find_target(
     snapshot: Snapshot, target: str, namespace: str | None, admissions: Admissions | None
-) -> Object | ResourcePods | list[Queued]:
+) -> Object | ResourcePods | list[QueuedJob]:
     """Find the object that `target` names. Raises KschedxError unless exactly one matches.
 
     `ResourcePods` stands for a custom resource and its pods. A list is returned for a target that
     only Kueue knows: a Workload object, or its owner.
     """
-    target = with_kind(snapshot, target, namespace, BARE_KINDS)
+    target = complete_target_with_kind(snapshot, target, namespace, BARE_KINDS)
     try:
         return (
             find_other_subject(snapshot, target, namespace)
             or find_resource(snapshot, target, namespace)
-            or find_target(snapshot, target, namespace, OTHER_WORDS)
+            or find_target(snapshot, target, namespace, OTHER_SUBJECT_WORDS)
         )
     except KschedxError:
-        if admissions and (queued := admissions.named(target, namespace)):
+        if admissions and (queued := admissions.find_named_jobs(target, namespace)):
             return queued
         # If the namespace does not exist, that is the more useful error.
         _, *names = target.split("/")
@@ -319,7 +327,7 @@ def _explain_pod(pod: Pod, question: WhyQuestion, replays: AllReplays) -> WhyRep
     investigation = investigate(evidence)
 
     def report_with(explanation: Explanation) -> WhyReport:
-        return grouped_report(replays, [(pod, Explained(evidence.as_replayed, explanation))])
+        return grouped_report(replays, [(pod, ExplainedPod(evidence.replayed_result, explanation))])
 
     # Show the verdict early. The full explanation is slower, as it simulates what waiting brings.
     brief_report = add_sibling_count(report_with(explain_briefly(investigation)), pod, replays)
@@ -344,8 +352,10 @@ def _explain_all_pending(question: WhyQuestion, replays: AllReplays) -> WhyRepor
     pods = [pod for pod in pods if question.selector.matches(pod.labels)]
     report = grouped_report(replays, _Explainer(replays, question).explain_all(pods))
     asked = "all namespaces" if namespace is None else f"namespace {namespace}"
-    if admissions := admissions_of(replays):
-        report = admissions.add_overview(report, admissions.waiting(namespace, question.selector))
+    if admissions := kueue_admissions_of(replays):
+        report = admissions.add_overview(
+            report, admissions.waiting_jobs(namespace, question.selector)
+        )
     faulty = list(faulty_workloads(replays, namespace, question.selector))
     is_empty = not (pods or report.admissions or faulty)
     notes: tuple[Row, ...] = ()
@@ -422,7 +432,7 @@ class _Explainer(Record):
     saved_investigations: dict[str, Investigation] = field(default_factory=dict)
     """By pod key, those that the search for fixes will need. Keeping all takes too much memory."""
 
-    def explain_all(self, pods: Iterable[Pod]) -> list[tuple[Pod, Explained]]:
+    def explain_all(self, pods: Iterable[Pod]) -> list[tuple[Pod, ExplainedPod]]:
         """Return (pod, explanation) for each of the given pods that is Pending.
 
         A report shows only the *leader* of each group, the pod with the lowest key. The other pods
@@ -432,20 +442,20 @@ class _Explainer(Record):
         lowest_key = min(pending, default="")  # This pod certainly leads its group.
         leader_keys: dict[object, str] = {}  # The lowest pod key in each group so far.
 
-        def explain_pod(replay: Replay, pod: Pod) -> Explained:
+        def explain_pod(replay: Replay, pod: Pod) -> ExplainedPod:
             investigation = self._investigate(replay, pod)
             if self._wants_fixes and pod.key == lowest_key:
                 self.saved_investigations[lowest_key] = investigation
             outline = outline_of(investigation)
-            replayed = investigation.evidence.as_replayed
+            replayed = investigation.evidence.replayed_result
             group = grouping_key(outline)
             if group in leader_keys and leader_keys[group] < pod.key:
-                return Explained(replayed, outline, is_outline=True)
+                return ExplainedPod(replayed, outline, is_outline=True)
             leader_keys[group] = pod.key
             with_nodes = self.question.with_nodes
             if self.question.for_short_screen and not (self.question.target or with_nodes):
-                return Explained(replayed, with_summary(outline, investigation, with_rows=False))
-            return Explained(
+                return ExplainedPod(replayed, with_summary(outline, investigation, with_rows=False))
+            return ExplainedPod(
                 replayed, complete_outline(outline, investigation, with_nodes=with_nodes)
             )
 
@@ -456,7 +466,7 @@ class _Explainer(Record):
         # `map_pending` explains only one of several equal pods. A leader may thus have received the
         # outline of a pod with a higher key. Explain such pods again, this time in full.
         pods_to_redo = []
-        for members in groups_of(explained):
+        for members in group_by_reasons(explained):
             _, leader_result = members[0]
             if leader_result.is_outline:
                 pods_to_redo.append(pending[leader_result.explanation.pod.key])

@@ -96,7 +96,7 @@ def add_nearby_reports(
     """Add the problems that objects near the target report, such as the pod's node or volumes."""
     snapshot = replays.snapshot
     featured = report.featured_explanation
-    subjects = [target.item(snapshot) if isinstance(target, ResourcePods) else target]
+    subjects = [target.resource_object(snapshot) if isinstance(target, ResourcePods) else target]
     nodes: set[str] = set()
     if featured:
         featured_pod = snapshot.all(Pod)[featured.pod.key]

@@ -42,13 +42,13 @@ _GATE: Final = PodSchedulingGate("kschedx.io/what-if")
 """The scheduling gate that keeps the pods that were Pending off the nodes in the simulation."""
 _NOT_SIMULATED: Final = "how controllers react to your changes was not simulated"
 
-Versions = tuple[Object | None, Object | None]
+OldAndNew = tuple[Object | None, Object | None]
 """An object before and after the user's changes; None where it does not exist."""
 
 
-def changed_objects(base: Snapshot, changed: Snapshot) -> list[Versions]:
+def changed_objects(base: Snapshot, changed: Snapshot) -> list[OldAndNew]:
     """Return the nodes and workloads that differ, and the pods that vanish with removed nodes."""
-    versions: list[Versions] = []
+    versions: list[OldAndNew] = []
     kinds: tuple[type[Object], ...] = (Node, *WORKLOADS)
     for kind in kinds:
         for key in sorted(base.changed_keys(kind, changed)):
@@ -67,8 +67,8 @@ def changed_objects(base: Snapshot, changed: Snapshot) -> list[Versions]:
     return versions
 
 
-def after_reactions(
-    snapshot: Snapshot, versions: Sequence[Versions], setup: Setup
+def simulate_controller_reactions(
+    snapshot: Snapshot, versions: Sequence[OldAndNew], setup: Setup
 ) -> tuple[Snapshot, Setup]:
     """Return the cluster after its controllers have reacted to the changes in `versions`.
 
@@ -80,7 +80,7 @@ def after_reactions(
         return _warn_not_simulated(snapshot), setup
 
     # Bring both versions into the form in which the API server would store them.
-    pairs: list[Versions] = []
+    pairs: list[OldAndNew] = []
     for old, new in versions:
         stored_old = apply_defaults(old, setup.server) if old else None
         stored_new = snapshot.get(type(new), key_of(new)) if new else None
@@ -126,7 +126,7 @@ def _notes_on_unsimulated_pods(world: World) -> Iterator[str]:
             yield f"{workload} gets more pods than were simulated, so more may be Pending"
 
 
-def _undo_changes(snapshot: Snapshot, pairs: Iterable[Versions]) -> Snapshot:
+def _undo_changes(snapshot: Snapshot, pairs: Iterable[OldAndNew]) -> Snapshot:
     """Return the snapshot with the old version of each object, and without the added objects."""
     for old, new in pairs:
         if old is not None:
@@ -140,7 +140,7 @@ def _add_gate(pod: Pod) -> Pod:
     return pod.with_spec(scheduling_gates=(*pod.spec.scheduling_gates, _GATE))
 
 
-def _build_change(pairs: Sequence[Versions]) -> Change:
+def _build_change(pairs: Sequence[OldAndNew]) -> Change:
     """Return the steps with which a simulation gets from the old versions to the new ones."""
     written = [new for _, new in pairs if isinstance(new, Workload)]
     added = [Owner.of(new) for old, new in pairs if isinstance(new, Workload) and old is None]
@@ -155,7 +155,7 @@ def _build_change(pairs: Sequence[Versions]) -> Change:
     return Change(steps, frozenset((*map(Owner.of, written), *deleted)))
 
 
-def _node_steps(pairs: Iterable[Versions]) -> Iterator[Step]:
+def _node_steps(pairs: Iterable[OldAndNew]) -> Iterator[Step]:
     for old, new in pairs:
         if isinstance(new, Node):
             yield PutNode(new)
@@ -163,7 +163,7 @@ def _node_steps(pairs: Iterable[Versions]) -> Iterator[Step]:
             yield RemoveNode(old.name)
 
 
-def _has_unsimulated_controller(pair: Versions) -> bool:
+def _has_unsimulated_controller(pair: OldAndNew) -> bool:
     """Return whether the new version is a workload whose controller kschedx cannot simulate."""
     _, new = pair
     return isinstance(new, Workload) and bool(why_not_simulated(new))

@@ -59,7 +59,7 @@ def write_of_edit(old: Rollable, new: Rollable, snapshot: Snapshot, setup: Setup
     return server.update(old, strategically_patched(document, patch, schema_in(document)))
 
 
-def as_asked(
+def with_dry_run_result(
     old: Rollable, new: Rollable, snapshot: Snapshot, setup: Setup
 ) -> tuple[Rollable, Write]:
     """Return the edited workload as the real API server's dry run sees it, and the edit's write.
@@ -68,11 +68,11 @@ def as_asked(
     changes or refuses new pods as the real server did. Raises RefusedWriteError if the edit is
     refused.
     """
-    write = Request().accepted(write_of_edit(old, new, snapshot, setup))
+    write = Request().require_accepted(write_of_edit(old, new, snapshot, setup))
     return with_real_pod(new, write.dry_run), write
 
 
-def with_more_pods(writes: Sequence[Write]) -> Iterator[Write]:
+def writes_needing_pod_dry_run(writes: Sequence[Write]) -> Iterator[Write]:
     """Yield the writes that lead to more pods, for which a separate dry run of a pod is needed.
 
     A workload is left out if the dry run of one of its writes already includes a pod.
@@ -98,7 +98,9 @@ def _gets_more_pods(write: Write) -> bool:
     return write.named is None or new.replicas > old.replicas
 
 
-def required_objects(writes: Iterable[Write], snapshot: Snapshot) -> list[tuple[str, str, str]]:
+def required_config_objects(
+    writes: Iterable[Write], snapshot: Snapshot
+) -> list[tuple[str, str, str]]:
     """Return (kind, namespace, name) of the ConfigMaps and Secrets that the writes depend on.
 
     If a workload gets new pods, all that its template needs is included, because an object may have

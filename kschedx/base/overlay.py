@@ -33,7 +33,7 @@ from kschedx.base.record import cached_property
 G = TypeVar("G", bound=Hashable)
 V = TypeVar("V")
 
-MAX_COPIED = 250
+MAX_SIZE_TO_COPY = 250
 """A mapping up to this size is copied, as lookups in an Overlay are slower than in a dict."""
 
 
@@ -129,7 +129,7 @@ def updated_mapping(
     items: Mapping[str, V], changed: Mapping[str, V], removed: Collection[str] = ()
 ) -> Mapping[str, V]:
     """Return `items` without the `removed` keys, and then with the `changed` entries."""
-    if type(items) is not Overlay and len(items) <= MAX_COPIED:
+    if type(items) is not Overlay and len(items) <= MAX_SIZE_TO_COPY:
         return _copy_with(items, changed, removed)
     # Overlays are never stacked: the new one has the same base, and all changes so far.
     old = _as_overlay(items)

@@ -69,7 +69,7 @@ def closest_names(name: str, names: Iterable[str], count: int = 3) -> list[str]:
     return sorted(get_close_matches(name, list(names), n=count), key=partial(_nearness, name))
 
 
-def near_names(name: str, names: Iterable[str]) -> list[str]:
+def typos_and_variants(name: str, names: Iterable[str]) -> list[str]:
     """Return the names that are worth trying in place of `name`: typos, and then variants."""
     related = {other for other in names if _nearness(name, other)[0] < _Nearness.OTHER}
     return nearest_first(name, related)

@@ -93,7 +93,7 @@ def has_hidden_characters(text: str) -> bool:
     return not text.replace("\n", "").isprintable()
 
 
-def visible_json(text: str) -> str:
+def printable_json(text: str) -> str:
     """Escape non-printable characters and CI commands in JSON, without changing its value."""
     if has_hidden_characters(text):
         # `json.dumps` gives the escape sequence in quotes, which the slice removes.
@@ -125,7 +125,7 @@ def join_few_names(names: Sequence[str], last: str = "and") -> str:
     return f"{names[0]}, {names[1]} {last} {len(names) - 2} more"
 
 
-def best_names(best: Sequence[str], others: Sequence[str] | None = None) -> str:
+def join_best_node_names(best: Sequence[str], others: Sequence[str] | None = None) -> str:
     """Join the names of the best nodes, such as those with the highest score, as "a, b or c".
 
     `others` are the nodes that would also do, but are worse. If the list of names has to be cut,
@@ -187,15 +187,15 @@ def as_sentence(clause: str) -> str:
     return f"{capitalized(clause)}{'' if clause.endswith(('.', '?')) else '.'}"
 
 
-def end_sentence(text: str) -> str:
-    """Turn the text into a sentence with `begin_sentence`, unless it is empty or already ends one.
+def as_sentence_unless_ended(text: str) -> str:
+    """Apply `as_sentence_keeping_names`, unless the text is empty or already ends a sentence.
 
     Use this for a text that may end in a quoted message with its own full stop.
     """
-    return text if not text or text.endswith((".", "?", '."')) else begin_sentence(text)
+    return text if not text or text.endswith((".", "?", '."')) else as_sentence_keeping_names(text)
 
 
-def begin_sentence(clause: str) -> str:
+def as_sentence_keeping_names(clause: str) -> str:
     """Add a full stop, and capitalize the first word only if it is a known English word.
 
     Use this in place of `as_sentence` if the clause may begin with an object's name.

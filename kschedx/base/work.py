@@ -165,7 +165,7 @@ def has_limit() -> bool:
     return _meter.limit is not None
 
 
-def limit_of_its_own() -> AbstractContextManager[WorkLimit]:
+def separate_work_limit() -> AbstractContextManager[WorkLimit]:
     """Return a context with a fresh work limit of the same size as the command's.
 
     Searches in it, such as those for --all-fixes, leave the command's limit untouched.
@@ -209,7 +209,7 @@ def less_extra_work() -> Iterator[None]:
         _meter.effort = before
 
 
-def spare_limit(times: float) -> Callable[[], bool]:
+def extra_work_limit_in_allowance(times: float) -> Callable[[], bool]:
     """Like `extra_work_limit`, but use at most half of what the innermost `Allowance` has left."""
     if _meter.allowance:
         times = min(times, _meter.allowance.left / 2 / MAX_EXTRA_WORK)
@@ -268,7 +268,7 @@ class Allowance:
         """The units that the search may still use; negative if it has exceeded the allowance."""
         return self._end - _meter.done
 
-    def end_if_late(self, patience: int = 1) -> None:
+    def limit_further_fixes(self, patience: int = 1) -> None:
         """Give up the rest of the allowance if further fixes are not worth more work.
 
         Call this once the search has found fix 1. `patience` multiplies the work that it may do.

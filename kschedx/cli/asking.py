@@ -13,29 +13,29 @@ from functools import partial
 from http import HTTPStatus
 from typing import Final
 
-from kschedx.answers.written_objects import required_objects, with_more_pods
+from kschedx.answers.written_objects import required_config_objects, writes_needing_pod_dry_run
 from kschedx.base.record import Record, replace
 from kschedx.base.words import OnProgress, printable
-from kschedx.cli.options import AskingOptions
+from kschedx.cli.options import ServerQueryOptions
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.reply import Reply
 from kschedx.model.api.schema import Value
-from kschedx.model.repository.masking import masked, without_base_64, without_dumps
+from kschedx.model.repository.masking import mask_secrets, without_base_64, without_dumps
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.live.access import ClusterAccess
 from kschedx.model.snapshot.live.client import ClusterConnection
 from kschedx.model.snapshot.live.single_objects import (
-    AT_A_TIME,
+    MAX_PARALLEL_REQUESTS,
     ServedKind,
     core_kind,
     get,
-    kinds_in,
     read_keys,
-    send,
+    read_served_kinds,
+    send_dry_run,
 )
 from kschedx.model.snapshot.live.threads import in_parallel
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.documents import as_stated
+from kschedx.replay.apiserver.documents import typed_without_defaults
 from kschedx.replay.apiserver.dry_run import (
     DryRunAnswer,
     DryRunQuestion,
@@ -43,11 +43,11 @@ from kschedx.replay.apiserver.dry_run import (
     result_for_next_pod,
 )
 from kschedx.replay.apiserver.dry_run_bodies import (
+    dry_run_claims,
+    dry_run_object,
+    dry_run_pod,
     merge_patch_for,
     secrets_of,
-    trial_claims,
-    trial_object,
-    trial_pod,
 )
 from kschedx.replay.apiserver.write import Write
 
@@ -59,10 +59,10 @@ _MAX_MESSAGE_LENGTH: Final = 400
 _NOT_SENT: Final = Reply(0, "its name is not sent, as it has unusual characters")
 
 
-def with_answers(
+def with_server_answers(
     snapshot: Snapshot,
     find_writes: Callable[[Snapshot], Sequence[Write]],
-    options: AskingOptions,
+    options: ServerQueryOptions,
     access: ClusterAccess,
     on_progress: OnProgress,
 ) -> Snapshot:
@@ -71,13 +71,13 @@ def with_answers(
     `find_writes` returns the writes that the change would make to a given snapshot.
     """
     # An empty `dry_runs` makes each write prepare a question, without having an answer yet.
-    snapshot = replace(snapshot, dry_runs={} if options.asks_server else None)
+    snapshot = replace(snapshot, dry_runs={} if options.is_server_dry_run else None)
     writes = find_writes(snapshot)
     cluster = access.connect()
     try:
         if options.read_keys:
             snapshot = _with_keys(snapshot, writes, cluster)
-        if options.asks_server:
+        if options.is_server_dry_run:
             snapshot = _with_dry_runs(snapshot, writes, cluster, on_progress)
     finally:
         cluster.close()
@@ -86,8 +86,8 @@ def with_answers(
 
 def _with_keys(snapshot: Snapshot, writes: Sequence[Write], cluster: ClusterConnection) -> Snapshot:
     """Return the snapshot with the key names of the Secrets and ConfigMaps that the writes need."""
-    names = required_objects(writes, snapshot)[:_MAX_OBJECTS]
-    results = in_parallel(lambda name: read_keys(cluster, *name), names, AT_A_TIME)
+    names = required_config_objects(writes, snapshot)[:_MAX_OBJECTS]
+    results = in_parallel(lambda name: read_keys(cluster, *name), names, MAX_PARALLEL_REQUESTS)
     keys_by_name: dict[tuple[str, str, str], frozenset[str] | None] = {}
     for name, result in zip(names, results, strict=True):
         # If the keys cannot be read, the result says whether the object may exist all the same.
@@ -105,7 +105,8 @@ def _with_dry_runs(
     write_questions = [question for write in writes if (question := write.dry_run.question)]
     # A workload can get new pods without a new template, as when it is scaled up.
     pod_questions = {
-        write.name.parts: question_for_next_pod(write, snapshot) for write in with_more_pods(writes)
+        write.name.parts: question_for_next_pod(write, snapshot)
+        for write in writes_needing_pod_dry_run(writes)
     }
     questions = {question.key: question for question in (*write_questions, *pod_questions.values())}
     answers = _send_dry_runs(cluster, questions, on_progress)
@@ -125,7 +126,7 @@ def _send_dry_runs(
     done = itertools.count(1)
     # The URL of an object depends on its kind, so first discover the kinds of each API version.
     versions = list(dict.fromkeys(map(_api_version_of, to_send)))
-    discovered = in_parallel(partial(kinds_in, cluster), versions, AT_A_TIME)
+    discovered = in_parallel(partial(read_served_kinds, cluster), versions, MAX_PARALLEL_REQUESTS)
     kinds_by_version = dict(zip(versions, discovered, strict=True))
 
     def ask(question: DryRunQuestion) -> DryRunAnswer:
@@ -136,7 +137,7 @@ def _send_dry_runs(
         return answer
 
     too_many = DryRunAnswer(Reply(0, f"only the first {_MAX_OBJECTS} objects are sent to it"))
-    answers = zip(questions, in_parallel(ask, to_send, AT_A_TIME), strict=False)
+    answers = zip(questions, in_parallel(ask, to_send, MAX_PARALLEL_REQUESTS), strict=False)
     return dict.fromkeys(questions, too_many) | dict(answers)
 
 
@@ -145,7 +146,7 @@ def _api_version_of(question: DryRunQuestion) -> str:
 
 
 class _DryRunSender(Record):
-    """Sends the requests for one question. `send` makes each of them a dry run."""
+    """Sends the requests for one question. `send_dry_run` makes each of them a dry run."""
 
     cluster: ClusterConnection
     question: DryRunQuestion
@@ -171,15 +172,15 @@ class _DryRunSender(Record):
         reply = self._write(kind)
         tries_pod = reply.is_admitted and self.question.with_pod
         workload = reply.value if reply.succeeds else document
-        pod = trial_pod(workload, self.question) if tries_pod else None
+        pod = dry_run_pod(workload, self.question) if tries_pod else None
         if pod is None:
             return DryRunAnswer(self._mask_reply(reply))
 
         # A StatefulSet creates a pod's claims first, and does not create the pod if that fails.
-        claim_replies = (self._create(claim) for claim in trial_claims(workload, self.question))
+        claim_replies = (self._create(claim) for claim in dry_run_claims(workload, self.question))
         refusals = (claim_reply for claim_reply in claim_replies if not claim_reply.is_admitted)
         pod_reply = next(refusals, None) or self._create(pod)
-        admitted_pod = as_stated(pod_reply.value, Pod) if pod_reply.succeeds else None
+        admitted_pod = typed_without_defaults(pod_reply.value, Pod) if pod_reply.succeeds else None
         return DryRunAnswer(
             self._mask_reply(reply),
             self._mask_reply(pod_reply, pod),
@@ -189,12 +190,14 @@ class _DryRunSender(Record):
     def _create(self, document: Value) -> Reply:
         """Try to create a pod or a claim in the question's namespace."""
         path = core_kind(document["kind"]).path(self.question.namespace)
-        return send(self.cluster, "POST", path, (_JSON, document), {}) if path else _NOT_SENT
+        return (
+            send_dry_run(self.cluster, "POST", path, (_JSON, document), {}) if path else _NOT_SENT
+        )
 
     def _write(self, kind: ServedKind) -> Reply:
         """Send the request that the question's verb stands for, and return the reply."""
         question = self.question
-        document = trial_object(self.question)
+        document = dry_run_object(self.question)
         name = str(value_at(document, "metadata.name"))
         collection = kind.path(question.namespace)
         path = kind.path(question.namespace, name)
@@ -208,7 +211,7 @@ class _DryRunSender(Record):
         }
         if question.verb == "apply":  # This is a server-side apply.
             query["force"] = str(question.forces_conflicts).lower()
-            return send(
+            return send_dry_run(
                 self.cluster, "PATCH", path, ("application/apply-patch+yaml", document), query
             )
         if question.verb != "create":
@@ -216,7 +219,7 @@ class _DryRunSender(Record):
             if reply.status != HTTPStatus.NOT_FOUND:
                 return reply
         # The object is to be created, or does not exist yet.
-        return send(self.cluster, "POST", collection, (_JSON, document), query)
+        return send_dry_run(self.cluster, "POST", collection, (_JSON, document), query)
 
     def _update(self, path: str, query: Mapping[str, str]) -> Reply:
         """Try to replace or patch the existing object. The reply is a 404 if it does not exist."""
@@ -230,10 +233,10 @@ class _DryRunSender(Record):
         if question.verb == "replace":
             version = {"resourceVersion": value_at(live.value, "metadata.resourceVersion")}
             replacement = document | {"metadata": document["metadata"] | version}
-            return send(self.cluster, "PUT", path, (_JSON, replacement), query)
+            return send_dry_run(self.cluster, "PUT", path, (_JSON, replacement), query)
         patch = document if is_secret else merge_patch_for(question, live.value)
         body = "application/merge-patch+json", patch
-        return send(self.cluster, "PATCH", path, body, query) if patch else live
+        return send_dry_run(self.cluster, "PATCH", path, body, query) if patch else live
 
     def _mask_reply(self, reply: Reply, sent: Value | None = None) -> Reply:
         """Return the reply without its body, and with secret values hidden in its messages.
@@ -245,7 +248,7 @@ class _DryRunSender(Record):
         secrets = secrets_of(document) | (secrets_of(reply.value) if is_secret else set())
 
         def sanitize(text: str) -> str:
-            text = masked(text, secrets)
+            text = mask_secrets(text, secrets)
             # A policy may quote the stored Secret, whose values are not known here. So hide
             # everything that looks like base64.
             text = without_base_64(text) if is_secret else text

@@ -23,25 +23,25 @@ from kschedx.base.errors import EXIT_FINDING, KschedxError, UsageError
 from kschedx.base.words import printable
 from kschedx.cli.command_line import options_for_other_input
 from kschedx.cli.completion import complete_file
-from kschedx.cli.habits import check_hint, no_manifests
+from kschedx.cli.habits import hint_for_check_error, no_manifests_error
 from kschedx.cli.live_cluster import add_cluster_options
 from kschedx.cli.options import (
     ACCEPT_HELP,
     PRUNE_HELP,
-    AskingOptions,
     AutoscalerOptions,
     Details,
     Display,
     PageFormat,
     RenderingOptions,
+    ServerQueryOptions,
     Sources,
     cluster_option,
     namespace_option,
     output_option,
-    with_groups,
+    with_option_groups,
 )
 from kschedx.cli.reading import refuse_stdin_twice
-from kschedx.cli.simulation_output import write_remarks
+from kschedx.cli.simulation_output import write_exit_code_remarks
 from kschedx.cli.writing import write_report
 
 if TYPE_CHECKING:
@@ -96,7 +96,7 @@ class FailOnOption(enum.StrEnum):
     NEVER = "never"
 
 
-@with_groups
+@with_option_groups
 def check(
     manifests: Annotated[
         list[str] | None,
@@ -237,7 +237,7 @@ def check(
     ] = None,
     rendering: RenderingOptions,
     sources: Sources,
-    asking: AskingOptions,
+    asking: ServerQueryOptions,
     autoscaler: AutoscalerOptions,
     namespace: Annotated[
         str | None,
@@ -274,10 +274,10 @@ def check(
     """
     paths = manifests or []
     if not paths:
-        raise no_manifests(sources.filenames or ())
+        raise no_manifests_error(sources.filenames or ())
     if no_cluster and sources.filenames:
         raise UsageError("options-contradict", "-f cannot be used with --no-cluster")
-    asking.refuse({"-f": sources.filenames, "--no-cluster": no_cluster})
+    asking.refuse_together_with({"-f": sources.filenames, "--no-cluster": no_cluster})
     if nodes is not None and not no_cluster:
         raise UsageError("options-contradict", "--nodes can be used only with --no-cluster")
     cluster_files = (*(sources.filenames or ()), *(sources.with_files or ()))
@@ -319,7 +319,7 @@ def check(
     try:
         report, patch = run.answer(rendering)
     except KschedxError as error:
-        error.hint = check_hint(error, base or (), sources.filenames or ())
+        error.hint = hint_for_check_error(error, base or (), sources.filenames or ())
         raise
     if write_baseline is not None:
         report = _write_baseline(report, write_baseline)
@@ -345,7 +345,7 @@ def check(
         sys.stderr.writelines(f"note: {printable(note)}\n" for note in patch.notes)
         sys.stdout.flush()
         sys.stdout.buffer.write(patch.text.encode())
-    write_remarks(report.remarks)
+    write_exit_code_remarks(report.accept_remarks)
     return EXIT_FINDING if report.failed else 0
 
 
@@ -407,10 +407,10 @@ def _write_baseline(report: "CheckReport", path: str) -> "CheckReport":
     """
     from kschedx.base.record import replace
     from kschedx.findings import baseline
-    from kschedx.model.snapshot.files.save import write
+    from kschedx.model.snapshot.files.save import write_snapshot_file
 
     accepted = json.dumps(baseline.to_document(report.findings), indent=2) + "\n"
-    write([accepted.encode()], Path(path))
+    write_snapshot_file([accepted.encode()], Path(path))
     return replace(report, findings=(), accepted=report.accepted + len(report.findings))
 
 

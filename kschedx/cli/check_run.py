@@ -16,25 +16,40 @@ from typing import TYPE_CHECKING, Final
 
 from kschedx.answers.check import check
 from kschedx.answers.setup import Setup
-from kschedx.answers.uncertain_errors import UNDEPLOYED, for_any_number_of_nodes, with_warnings
+from kschedx.answers.uncertain_errors import (
+    UNDEPLOYED_NOTE,
+    downgrade_node_shortage_errors,
+    downgrade_uncertain_errors,
+)
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import OnProgress, join_names, printable
 from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.changes.verdicts.risk import RiskTopic
 from kschedx.cli.live_cluster import LiveCluster
-from kschedx.cli.options import AskingOptions, AutoscalerOptions, Display, RenderingOptions, Sources
+from kschedx.cli.options import (
+    AutoscalerOptions,
+    Display,
+    RenderingOptions,
+    ServerQueryOptions,
+    Sources,
+)
 from kschedx.cli.progress import progress_bar
-from kschedx.cli.reading import max_bytes, read, reading_bar, stated_release
+from kschedx.cli.reading import (
+    file_progress_bar,
+    max_bytes,
+    read_cluster_and_setup,
+    release_from_options,
+)
 from kschedx.findings.assumed_cluster import assumed_cluster
 from kschedx.findings.findings import Finding
 from kschedx.findings.rules import RULE_OF_TOPIC
 from kschedx.findings.settings import CheckSettings
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.printed_commands import check_output_of
+from kschedx.model.cluster.printed_commands import pipe_into_check_command
 from kschedx.model.ecosystem.repository_tools import DEPENDENCY_FOLDERS
 from kschedx.model.snapshot.files.manifests import Manifests, manifest_documents, manifests_of
-from kschedx.model.snapshot.files.sources import STDIN_NAME, Document, documents
+from kschedx.model.snapshot.files.sources import STDIN_NAME, Document, load_documents
 from kschedx.model.snapshot.files.unrendered import (
     Unrendered,
     hidden_manifest_folders,
@@ -43,7 +58,7 @@ from kschedx.model.snapshot.files.unrendered import (
 )
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.check import CheckReport
-from kschedx.replay.apiserver.api_versions import not_served
+from kschedx.replay.apiserver.api_versions import refusal_if_not_served
 
 if TYPE_CHECKING:
     from kschedx.answers.repository_patch import RepositoryPatch
@@ -78,7 +93,7 @@ class CheckRun(Record, dict=True):
     """The value of --stdin-filename."""
     options: Sequence[str]
     """The user's options, to be repeated in the commands that an error or a finding suggests."""
-    asking: AskingOptions
+    asking: ServerQueryOptions
     """What the live cluster may be asked: the options --dry-run=server and --read-keys."""
 
     @property
@@ -122,7 +137,7 @@ class CheckRun(Record, dict=True):
         cluster_files = (*(self.sources.filenames or ()), *(self.sources.with_files or ()))
         limit = max_bytes(self.sources)
         base = None
-        with reading_bar([*self.paths, *self.base], self.display, cluster_files) as on_read:
+        with file_progress_bar([*self.paths, *self.base], self.display, cluster_files) as on_read:
             read_all = partial(
                 manifest_documents, max_bytes=limit, on_read=on_read, is_excluded=self._is_skipped
             )
@@ -133,10 +148,10 @@ class CheckRun(Record, dict=True):
                 base = self._parse_manifests(base_files)
         change = ManifestChange(manifests or Manifests(), base, self.prune, self.server_side)
         if manifests is None:
-            from kschedx.model.repository.programs import stopped_by_signals
+            from kschedx.model.repository.programs import cleanup_on_signals
 
             # Rendering starts programs such as helm, which must not outlive kschedx.
-            with stopped_by_signals():
+            with cleanup_on_signals():
                 return self._check_repository(files, change, rendering)
         cluster = self._cluster_for(change)
         with self._progress("checking"):
@@ -220,7 +235,7 @@ class CheckRun(Record, dict=True):
 
         Two folders that define the same object differently are taken for two environments.
         """
-        return manifests.has_rival_folders and bool(self.assumed_nodes) and not self.base
+        return manifests.has_conflicting_folders and bool(self.assumed_nodes) and not self.base
 
     def _parse_manifests(self, files: Sequence[Document]) -> Manifests:
         return manifests_of(
@@ -237,7 +252,7 @@ class CheckRun(Record, dict=True):
         from kschedx.answers.check_repository import RenderedRepository, RepositoryQuestion
         from kschedx.model.repository.repository import Repository, RepositoryOptions
 
-        values = [document for path in rendering.values or () for document in documents(path)]
+        values = [document for path in rendering.values or () for document in load_documents(path)]
         options = RepositoryOptions(
             rendering.base_ref,
             rendering.download,
@@ -249,9 +264,9 @@ class CheckRun(Record, dict=True):
         question = RepositoryQuestion(
             Repository(self.paths, files, options),
             self._namespace,
-            stated_release(self.sources) if self.assumed_nodes else self._setup.server,
-            as_one=bool(self.base) or not self.assumed_nodes,
-            given=given,
+            release_from_options(self.sources) if self.assumed_nodes else self._setup.server,
+            is_one_cluster=bool(self.base) or not self.assumed_nodes,
+            change_template=given,
             destination=rendering.destination,
             skips_others=self.skips_others,
             stdin_as=self.stdin_as,
@@ -266,9 +281,11 @@ class CheckRun(Record, dict=True):
                 on_progress("clusters", len(reports), len(rendered.changes))
                 is_undeployed = partial(rendered.is_undeployed, cluster)
                 reports.append(
-                    with_warnings(self._check(change), self.settings, is_undeployed, UNDEPLOYED)
+                    downgrade_uncertain_errors(
+                        self._check(change), self.settings, is_undeployed, UNDEPLOYED_NOTE
+                    )
                 )
-            report = rendered.report(reports)
+            report = rendered.merge_reports(reports)
             if not rendering.diff:
                 return report, None
             from kschedx.answers.repository_patch import repository_patch
@@ -288,7 +305,7 @@ class CheckRun(Record, dict=True):
         say.
         """
         snapshot, setup = cluster or self._cluster_for(change, quiet=True)
-        if asks and self.asking != AskingOptions():
+        if asks and self.asking != ServerQueryOptions():
             from kschedx.answers.written_objects import writes_of_manifests
 
             find_writes = partial(writes_of_manifests, change=change, setup=setup)
@@ -303,7 +320,7 @@ class CheckRun(Record, dict=True):
             snapshot, setup = self._cluster_for(change, nodes, quiet=True)
             return check(snapshot, change, setup, with_fixes=False)
 
-        return for_any_number_of_nodes(report, change, self.settings, check_with)
+        return downgrade_node_shortage_errors(report, change, self.settings, check_with)
 
     @cached_property
     def _live(self) -> LiveCluster:
@@ -320,7 +337,7 @@ class CheckRun(Record, dict=True):
     @cached_property
     def _cluster(self) -> tuple[Snapshot, Setup]:
         """The real cluster, read live or from the files given with -f."""
-        return read(
+        return read_cluster_and_setup(
             self.sources,
             self.display,
             self.autoscaler,
@@ -340,7 +357,7 @@ class CheckRun(Record, dict=True):
             return self._cluster
         display = self.display._replace(quiet=True, verbose=False) if quiet else self.display
         assumed = assumed_cluster(change, nodes or self.assumed_nodes)
-        return read(
+        return read_cluster_and_setup(
             self.sources, display, self.autoscaler, namespace=self._namespace, assumed=assumed
         )
 
@@ -364,7 +381,7 @@ class CheckRun(Record, dict=True):
         first, *others = unrendered
         if first.why:  # Rendering was tried, and has failed.
             problem = f"{first.tool} {first.folder} is not rendered: {first.why}"
-            if not first.arguments:
+            if not first.render_command:
                 problem = f"{first.source}: {problem}"
             if others:
                 problem += f" ({len(others)} more failed too)"
@@ -374,8 +391,8 @@ class CheckRun(Record, dict=True):
             problem = f"{first.folder} is a {first.tool}, which must be rendered first"
 
         hint = first.hint
-        if first.arguments:  # This is a command with which the user can render it.
-            command = check_output_of(first.arguments, self.options)
+        if first.render_command:  # This is a command with which the user can render it.
+            command = pipe_into_check_command(first.render_command, self.options)
             hint = printable(f"for example: {command}" if others else command)
         return KschedxError("not-rendered", printable(problem), hint=hint or None)
 
@@ -384,7 +401,7 @@ class CheckRun(Record, dict=True):
 
         The notes say in parentheses what was left out. Each case below overrides the earlier ones.
         """
-        skipped = (f" ({note})" for manifests in inputs for note in manifests.skipped)
+        skipped = (f" ({note})" for manifests in inputs for note in manifests.skipped_notes)
         notes = "".join(dict.fromkeys(skipped))
         hint = "--allow-empty accepts manifests without workloads"
 
@@ -396,7 +413,7 @@ class CheckRun(Record, dict=True):
         # A workload may have a misspelt or outdated apiVersion or kind.
         objects = (item for manifests in inputs for item in manifests.documents.values())
         for manifest in objects:
-            refusal = not_served(manifest.api_version, manifest.kind, Release())
+            refusal = refusal_if_not_served(manifest.api_version, manifest.kind, Release())
             if refusal and refusal.remedy:
                 notes = f" ({refusal.why})"
                 hint = refusal.remedy.action
@@ -410,9 +427,9 @@ class CheckRun(Record, dict=True):
             hint = f"--allow-empty lists what is not checked, such as {unread[0].source}"
 
         render_commands = (
-            *(item.renderer for item in custom),
+            *(item.render_command for item in custom),
             *(item.arguments for item in unread),
         )
         if render_command := next(filter(None, render_commands), None):
-            hint = f"render it first: {check_output_of(render_command, self.options)}"
+            hint = f"render it first: {pipe_into_check_command(render_command, self.options)}"
         return notes, hint

@@ -18,7 +18,7 @@ from kschedx.cli.kubectl_options import KubectlOptions, overrides_of
 
 if TYPE_CHECKING:
     from kschedx.model.api.meta import Object
-    from kschedx.model.snapshot.live.lister import Names
+    from kschedx.model.snapshot.live.lister import NamespacedNames
 
 TIMEOUT_SECONDS: Final = 2.0
 _SAFE_WORD: Final = lazy_compile(r"[A-Za-z0-9_][A-Za-z0-9@%+=:,._-]*")
@@ -62,14 +62,17 @@ def complete_pod(context: typer.Context, incomplete: str) -> list[str]:
 
 def complete_workload(context: typer.Context, incomplete: str) -> list[str]:
     """Complete a workload, written as KIND/NAME."""
-    from kschedx.model.snapshot.kinds import OPERATED, find_kind
+    from kschedx.model.snapshot.kinds import OPERATOR_KINDS, find_kind
 
     word, slash, name = incomplete.partition("/")
     kind = find_kind(word) if slash else None
     if kind is None:
         return _complete_workload_kinds(incomplete) + _complete_operator_kinds(incomplete)
     # A short name can stand for two kinds: "pg" is Volcano's PodGroup and Zalando's postgresql.
-    kinds = (kind, *(other for other in OPERATED if word in other.short and other is not kind))
+    kinds = (
+        kind,
+        *(other for other in OPERATOR_KINDS if word in other.short and other is not kind),
+    )
     names = [
         candidate
         for matching_kind in kinds
@@ -87,10 +90,10 @@ def _complete_workload_kinds(incomplete: str, *extra_kinds: str) -> list[str]:
 
 def _complete_operator_kinds(incomplete: str) -> list[str]:
     """Return the prefixes of operators' resources, such as "kafka/", that match the typed text."""
-    from kschedx.model.snapshot.kinds import OPERATED
+    from kschedx.model.snapshot.kinds import OPERATOR_KINDS
 
     return _filter_completions(
-        (f"{kind.kind.lower()}/" for kind in OPERATED if kind.listed), incomplete
+        (f"{kind.kind.lower()}/" for kind in OPERATOR_KINDS if kind.listed), incomplete
     )
 
 
@@ -101,9 +104,9 @@ def complete_node(context: typer.Context, incomplete: str) -> list[str]:
     return _filter_completions((name for _, name in _read_object_names(context, Node)), incomplete)
 
 
-def complete_tried(context: typer.Context, incomplete: str) -> list[str]:
+def complete_try_command(context: typer.Context, incomplete: str) -> list[str]:
     """Complete the command after `kschedx try`: "kubectl", its verb, then a node or a workload."""
-    from kschedx.changes.deploy.kubectl.flags import VERBS
+    from kschedx.changes.deploy.kubectl.flags import STRICTLY_PARSED_VERBS
 
     typed = list(context.params.get("words") or ())
     if not typed:
@@ -112,7 +115,7 @@ def complete_tried(context: typer.Context, incomplete: str) -> list[str]:
     typed_verb = typed[1:]
     position = len(typed_verb)
     next_words = []
-    for verb in VERBS:
+    for verb in STRICTLY_PARSED_VERBS:
         verb_words = verb.split()
         if len(verb_words) > position and verb_words[:position] == typed_verb:
             next_words.append(verb_words[position])
@@ -147,9 +150,9 @@ def complete_context(context: typer.Context, incomplete: str) -> list[str]:
 
 def complete_file(incomplete: str) -> list[str]:
     """Complete a path or the name of a bundled example."""
-    from kschedx.model.snapshot.files.sources import EXAMPLE, example_names
+    from kschedx.model.snapshot.files.sources import EXAMPLE_PREFIX, example_names
 
-    examples = [f"{EXAMPLE}{name}" for name in example_names()]
+    examples = [f"{EXAMPLE_PREFIX}{name}" for name in example_names()]
     return _filter_completions(examples, incomplete) + _complete_paths(incomplete)
 
 
@@ -175,7 +178,7 @@ def _complete_paths(incomplete: str) -> list[str]:
 
 def _read_object_names(
     context: typer.Context, kind: "type[Object]", *, pending: bool = False
-) -> "Names":
+) -> "NamespacedNames":
     """Return (namespace, name) for all objects of a kind. With `pending`, only for Pending pods."""
     from kschedx.model.api.pod import Pod
     from kschedx.model.snapshot.files.load import read_files
@@ -185,14 +188,14 @@ def _read_object_names(
 
     options = context.params
 
-    def names_in_files() -> "Names":
+    def names_in_files() -> "NamespacedNames":
         return [
             (item.namespace if BY_TYPE[kind].namespaced else "", item.name)
             for item in read_files(options["filenames"]).all(kind).values()
             if not (pending and isinstance(item, Pod) and (item.spec.node_name or item.terminal))
         ]
 
-    def names_in_cluster() -> "Names":
+    def names_in_cluster() -> "NamespacedNames":
         kubectl_options = KubectlOptions(*(options[name] for name in KubectlOptions._fields))
         overrides = overrides_of(kubectl_options)
         access = ClusterAccess(
@@ -222,7 +225,7 @@ def with_timeout(work: Callable[[], Sequence[Any]]) -> Sequence[Any]:
 
 
 def _complete_namespaced_names(
-    context: typer.Context, names: "Names", incomplete: str
+    context: typer.Context, names: "NamespacedNames", incomplete: str
 ) -> list[str]:
     """Return the completions for the typed text from these (namespace, name) pairs.
 

@@ -44,7 +44,7 @@ _FIELD_FORMATS: Final = ("name", "jsonpath", "custom-columns", "go-template", "t
 """The values of kubectl's -o that select single fields."""
 
 
-def respell(arguments: Sequence[str], commands: Collection[str]) -> list[str]:
+def rewrite_kubectl_habits(arguments: Sequence[str], commands: Collection[str]) -> list[str]:
     """Return the command line in the form that typer parses, with the subcommand first.
 
     Raises UsageError for a command of kubectl that has another name here.
@@ -138,7 +138,7 @@ def option_hint(message: str, arguments: Sequence[str], options: Collection[str]
     return ""
 
 
-def no_manifests(filenames: Sequence[str]) -> UsageError:
+def no_manifests_error(filenames: Sequence[str]) -> UsageError:
     """Return the error for `kschedx check` without manifests, with a corrected command as hint.
 
     `filenames` are the values of -f. The user may have put the manifests there, as with kubectl. A
@@ -164,7 +164,9 @@ def no_manifests(filenames: Sequence[str]) -> UsageError:
     return UsageError("no-manifests", problem, hint=hint)
 
 
-def check_hint(error: KschedxError, base: Sequence[str], filenames: Sequence[str]) -> str | None:
+def hint_for_check_error(
+    error: KschedxError, base: Sequence[str], filenames: Sequence[str]
+) -> str | None:
     """Return a better hint for an error of `check` if an option was misunderstood; else its own.
 
     The user may have given a git revision to --base, or a file of Helm values to -f. `base` and

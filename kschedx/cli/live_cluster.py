@@ -1,8 +1,9 @@
 """Reads the live cluster that options such as --context and --kubeconfig select.
 
 Reading mostly means waiting for the API server, so `kschedx why` uses that time. Another thread
-imports the code that computes the answer. On a large cluster, `HeadStart` also begins to build the
-`ClusterView`, the index of nodes with their pods and free resources, while the pods still arrive.
+imports the code that computes the answer. On a large cluster, `EarlyViewBuilder` also begins to
+build the `ClusterView`, the index of nodes with their pods and free resources, while the pods still
+arrive.
 """
 
 import math
@@ -17,7 +18,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from kschedx.base.errors import KschedxError
 from kschedx.cli.kubectl_options import overrides_of
-from kschedx.cli.options import AskingOptions, Display, Sources, parse_duration_option
+from kschedx.cli.options import Display, ServerQueryOptions, Sources, parse_duration_option
 from kschedx.cli.progress import progress_bar
 
 if TYPE_CHECKING:
@@ -126,7 +127,7 @@ class LiveCluster:
 
     def ask(
         self,
-        options: AskingOptions,
+        options: ServerQueryOptions,
         snapshot: "Snapshot",
         find_writes: "Callable[[Snapshot], Sequence[Write]]",
         display: Display,
@@ -135,14 +136,14 @@ class LiveCluster:
 
         `find_writes` returns the writes that the user's change would make to a given snapshot.
         """
-        if options == AskingOptions():
+        if options == ServerQueryOptions():
             return snapshot
-        from kschedx.cli.asking import with_answers
+        from kschedx.cli.asking import with_server_answers
 
         with progress_bar(
             sys.stderr, "asking the server", quiet=display.quiet, in_logs=True
         ) as bar:
-            return with_answers(snapshot, find_writes, options, self.access, bar)
+            return with_server_answers(snapshot, find_writes, options, self.access, bar)
 
 
 def add_cluster_options(report: Report, sources: Sources) -> Report:
@@ -165,7 +166,7 @@ def add_cluster_options(report: Report, sources: Sources) -> Report:
     if not options:
         return report
     from kschedx.advice.edits.edit import Step
-    from kschedx.advice.kubectl.shell import with_options
+    from kschedx.advice.kubectl.shell import with_cluster_options
     from kschedx.base.record import replace
     from kschedx.diagnosis.rows.row import Label, Row
     from kschedx.output.reports.printable import replace_parts
@@ -174,16 +175,16 @@ def add_cluster_options(report: Report, sources: Sources) -> Report:
     def add_to_step(step: Step) -> Step:
         return replace(
             step,
-            command=with_options(step.command, options),
-            joint_command=with_options(step.joint_command, options),
-            prerequisite=with_options(step.prerequisite, options),
-            confirm=with_options(step.confirm, options),
+            command=with_cluster_options(step.command, options),
+            joint_command=with_cluster_options(step.joint_command, options),
+            prerequisite=with_cluster_options(step.prerequisite, options),
+            confirm=with_cluster_options(step.confirm, options),
         )
 
     def add_to_row(row: Row) -> Row:
         if row.label not in (Label.RUN, Label.CHECK):
             return row
-        return replace(row, lines=tuple(with_options(line, options) for line in row.lines))
+        return replace(row, lines=tuple(with_cluster_options(line, options) for line in row.lines))
 
     return replace_parts(replace_parts(report, Step, add_to_step), Row, add_to_row)
 
@@ -209,7 +210,7 @@ def _import_why_in_background() -> Iterator[None]:
         sys.setswitchinterval(before)
 
 
-class HeadStart:
+class EarlyViewBuilder:
     """A PodListener that builds the view of the cluster while a long list of pods arrives.
 
     The API server writes such a list more slowly than kschedx decodes it, so there is time to

@@ -29,9 +29,9 @@ from kschedx.base.errors import EXIT_INPUT_UNUSABLE, EXIT_INTERNAL_ERROR, Ksched
 from kschedx.base.words import printable
 from kschedx.cli.command_line import ARGUMENTS
 from kschedx.cli.completion import completion_script
-from kschedx.cli.habits import option_hint, respell
+from kschedx.cli.habits import option_hint, rewrite_kubectl_habits
 from kschedx.cli.kubectl_options import normalize_arguments
-from kschedx.cli.options import VERBOSE, Verbose
+from kschedx.cli.options import VERBOSE_KEY, Verbose
 from kschedx.cli.subcommand import Subcommand
 
 EXIT_INTERRUPTED: Final = 130
@@ -136,7 +136,7 @@ def _help_text(command: Callable[..., int | None], program: str) -> str:
     return f"{text}\b\n{title}{examples.replace('kschedx ', f'{program} ')}"
 
 
-def group_for(arguments: Sequence[str], program: str = "kschedx") -> Any:
+def command_group_for(arguments: Sequence[str], program: str = "kschedx") -> Any:
     """Return typer's command group, with only the subcommands that this command line needs.
 
     That is the one that the first argument names, or all of them if it names none.
@@ -184,7 +184,7 @@ class _Completion(TyperGroup):
         if words and words[0] not in COMMANDS and words[-1] in _COMPLETED_GLOBAL_OPTIONS:
             words.insert(0, "why")  # Only subcommands have these options, so borrow one.
         has_subcommand = len(words) > 0 and words[0] in COMMANDS
-        group = group_for([words[0]] if has_subcommand else [])
+        group = command_group_for([words[0]] if has_subcommand else [])
         return group.make_context(info_name, words, parent, **extra)
 
 
@@ -222,10 +222,10 @@ def _end_process(code: int) -> None:
 
 def run(arguments: Sequence[str], program: str = "kschedx") -> int:
     """Run one command line. Every exception becomes an exit code and a short message."""
-    context: dict[str, Any] = {}  # The option -v records itself here, under the key `VERBOSE`.
+    context: dict[str, Any] = {}  # The option -v records itself here, under the key `VERBOSE_KEY`.
     words: list[str] = []
     try:
-        words = respell(arguments, COMMANDS)
+        words = rewrite_kubectl_habits(arguments, COMMANDS)
         return _invoke(program, words, context)
     except typer.TyperException as error:
         return _report_usage_error(error, words)
@@ -247,7 +247,7 @@ def run(arguments: Sequence[str], program: str = "kschedx") -> int:
         _print_error(f"error[system]: {place}{error.strerror or error}", None)
         return EXIT_INPUT_UNUSABLE
     except Exception as error:
-        return _report_internal_error(error, verbose=VERBOSE in context)
+        return _report_internal_error(error, verbose=VERBOSE_KEY in context)
 
 
 def _invoke(program: str, arguments: Sequence[str], context_object: dict[str, Any]) -> int:
@@ -257,7 +257,7 @@ def _invoke(program: str, arguments: Sequence[str], context_object: dict[str, An
         # the second prints the completions and exits.
         typer.completion.get_completion_inspect_parameters()
         _Completion().main([], prog_name="kschedx", complete_var=COMPLETE_VARIABLE)
-    command = group_for(arguments, program)
+    command = command_group_for(arguments, program)
     words = list(arguments)
     if words and words[0] in COMMANDS:
         # Call the subcommand directly. To parse the group's own options, typer would load pydantic.

@@ -12,21 +12,21 @@ import typer
 
 from kschedx.base.errors import KschedxError
 from kschedx.cli.options import (
-    AskingOptions,
     AutoscalerOptions,
     Display,
+    ServerQueryOptions,
     Sources,
     namespace_option,
-    with_groups,
+    with_option_groups,
 )
 from kschedx.cli.rereading import Rereader
 
 
-@with_groups
+@with_option_groups
 def mcp(
     *,
     sources: Sources,
-    asking: AskingOptions,
+    asking: ServerQueryOptions,
     autoscaler: AutoscalerOptions,
     namespace: Annotated[
         str | None, namespace_option(help="The namespace to use in place of that of the context.")
@@ -58,7 +58,7 @@ def mcp(
             ),
         )
     # --dry-run=server and --read-keys need a live cluster, so they cannot be combined with -f.
-    asking.refuse({"-f": sources.filenames})
+    asking.refuse_together_with({"-f": sources.filenames})
     # The server runs for a long time, so it must be able to read the cluster again.
     cluster = Rereader(sources, display, autoscaler, asking)
     if sys.stdin.isatty() and not display.quiet:

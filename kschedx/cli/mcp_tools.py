@@ -20,7 +20,7 @@ from pydantic import Field
 from kschedx import __version__
 from kschedx.answers.check import check
 from kschedx.answers.drain import DrainPlan, simulate_drain
-from kschedx.answers.each_node import EachCase
+from kschedx.answers.each_node import CaseRunner
 from kschedx.answers.failure import FailurePlan, selects_zone, simulate_failure
 from kschedx.answers.maximum import RequestedMaximum, find_maximum
 from kschedx.answers.pod_groups import why_group_or_queue
@@ -43,10 +43,10 @@ from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.cli.live_cluster import add_cluster_options
 from kschedx.cli.mcp_server import StrictServer
 from kschedx.cli.processes import map_in_processes
-from kschedx.cli.reading import Input, read_with_without, require_nodes
+from kschedx.cli.reading import RequiredInput, apply_what_if_changes, require_nodes
 from kschedx.cli.rereading import Rereader
 from kschedx.cli.script_programs import ScriptPrograms
-from kschedx.cli.simulate_drain import named_nodes
+from kschedx.cli.simulate_drain import resolve_node_names
 from kschedx.cli.simulate_upgrade import parse_image, parse_requests
 from kschedx.model.api.meta import DEFAULT_NAMESPACE
 from kschedx.model.api.selectors import parse_selector_text
@@ -253,7 +253,7 @@ class Tools:
                 to=_parse_change(manifests, base, namespace, snapshot) if manifests else None,
             )
             # This contacts the API server only with --dry-run=server or --read-keys.
-            snapshot = self._cluster.ask(
+            snapshot = self._cluster.query_server(
                 snapshot, lambda s: writes_of_change(s, setup, (workload, namespace), change)
             )
             return simulate_change(
@@ -323,7 +323,9 @@ class Tools:
             change = _parse_change(manifests, base, namespace, snapshot)
             if change.manifests.nothing_to_check:
                 raise KschedxError("nothing-to-check", "the manifests have no workload to check")
-            snapshot = self._cluster.ask(snapshot, lambda s: writes_of_manifests(s, change, setup))
+            snapshot = self._cluster.query_server(
+                snapshot, lambda s: writes_of_manifests(s, change, setup)
+            )
             return check(snapshot, change, setup)
 
         what_if = _WhatIf(with_objects, without_objects, namespace)
@@ -358,11 +360,17 @@ class Tools:
             programs = ScriptPrograms(self._cluster.sources)
             readers = Readers(defaults=programs.kubectl_defaults)
             if self._renders:
-                readers = replace(readers, kustomization=programs.kustomization, helm=programs.helm)
+                readers = replace(
+                    readers,
+                    kustomization=programs.build_kustomization,
+                    helm=programs.read_helm_line,
+                )
             script = read_script(commands, readers)
             self._require_own_cluster(script)
             snapshot = replace(snapshot, context_namespace=namespace or snapshot.context_namespace)
-            snapshot = self._cluster.ask(snapshot, lambda s: writes_of_script(s, script, setup))
+            snapshot = self._cluster.query_server(
+                snapshot, lambda s: writes_of_script(s, script, setup)
+            )
             return try_script(snapshot, script, setup, UpgradeOptions())
 
         what_if = _WhatIf(with_objects, without_objects, namespace)
@@ -395,12 +403,12 @@ class Tools:
         def ask(snapshot: Snapshot, setup: Setup) -> BriefReport:
             if nodes and selector:
                 raise KschedxError("usage", "give nodes or a selector, not both")
-            names = named_nodes(snapshot, nodes, selector)
+            names = resolve_node_names(snapshot, nodes, selector)
             plan = FailurePlan(out_of_service, by_zone=selects_zone(selector))
             selects_nodes = nodes or selector.strip()
             if each or not selects_nodes:
-                cases = EachCase(snapshot, setup, names, map_in_processes)
-                return cases.failures(each or None, plan)
+                cases = CaseRunner(snapshot, setup, names, map_in_processes)
+                return cases.simulate_failures(each or None, plan)
             return simulate_failure(snapshot, names, setup, plan)
 
         key = ("failure", tuple(nodes or ()), selector, each, out_of_service)
@@ -440,7 +448,7 @@ class Tools:
         cluster = self._cluster
         is_other_context = script.context and cluster.name != f"context {script.context}"
         is_other_kubeconfig = script.kubeconfig not in (None, cluster.sources.kubeconfig)
-        if cluster.live and (is_other_context or is_other_kubeconfig):
+        if cluster.is_live and (is_other_context or is_other_kubeconfig):
             raise UnreadableError(
                 f"the commands are for another cluster than {cluster.name}",
                 "this server answers only about that one",
@@ -497,7 +505,7 @@ class Tools:
         """
         default_namespace = what_if.namespace or real.context_namespace or DEFAULT_NAMESPACE
         (raw,) = self._raw
-        snapshot, new_setup = read_with_without(
+        snapshot, new_setup = apply_what_if_changes(
             raw,
             self._cluster.sources,
             what_if.with_objects,
@@ -518,7 +526,7 @@ class Tools:
         Files are read again when they change, and a live cluster when its snapshot is too old.
         """
         is_fresh = (
-            self._cluster.live and time.monotonic() - self._read_at < _MAX_SNAPSHOT_AGE_SECONDS
+            self._cluster.is_live and time.monotonic() - self._read_at < _MAX_SNAPSHOT_AGE_SECONDS
         )
         # A user who may not list all pods gets a snapshot of one namespace, and this question may
         # be about another namespace.
@@ -530,7 +538,7 @@ class Tools:
             self._raw = []
             namespace, target = scope
             snapshot, setup = self._cluster.read(
-                Input.PODS, namespace or self._namespace, target, on_raw=self._raw.append
+                RequiredInput.PODS, namespace or self._namespace, target, on_raw=self._raw.append
             )
             default_namespace = self._namespace or snapshot.context_namespace
             self._last_read = replace(snapshot, context_namespace=default_namespace), setup

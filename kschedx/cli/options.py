@@ -2,7 +2,7 @@
 
 A single option is a type alias, which a command uses as the annotation of a parameter, as in
 `namespace: Namespace`. Related options form a group, which is a named tuple such as `Sources`. The
-decorator `with_groups` lets a command take a whole group as one parameter.
+decorator `with_option_groups` lets a command take a whole group as one parameter.
 """
 
 import enum
@@ -19,7 +19,7 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.cli.completion import complete_context, complete_file, complete_namespace, complete_pod
 from kschedx.cli.kubectl_options import KubectlOptions, hidden_option
 
-VERBOSE = "kschedx.verbose"
+VERBOSE_KEY = "kschedx.verbose"
 """The key in typer's context object that records whether `-v` was given."""
 
 Result = TypeVar("Result")
@@ -63,7 +63,7 @@ class SimulationFailsOn(enum.StrEnum):
 def _remember_verbose(context: typer.Context, value: bool) -> bool:
     """Record `-v` in typer's context, where the handler of internal errors can find it."""
     if value:
-        context.ensure_object(dict)[VERBOSE] = True
+        context.ensure_object(dict)[VERBOSE_KEY] = True
     return value
 
 
@@ -265,7 +265,7 @@ class DryRunOption(enum.StrEnum):
     SERVER = "server"
 
 
-class AskingOptions(NamedTuple):
+class ServerQueryOptions(NamedTuple):
     """Options that let kschedx send further requests about a change to a live cluster.
 
     They can be set only on the command line, and not by an agent that calls an MCP tool.
@@ -289,18 +289,18 @@ class AskingOptions(NamedTuple):
     ] = False
 
     @property
-    def asks_server(self) -> bool:
+    def is_server_dry_run(self) -> bool:
         return self.dry_run is DryRunOption.SERVER
 
-    def refuse(self, others: Mapping[str, object]) -> None:
+    def refuse_together_with(self, others: Mapping[str, object]) -> None:
         """Raise UsageError if --dry-run=server or --read-keys is used with a conflicting option.
 
         `others` maps the name of each conflicting option to its value, which is falsy if the user
         has not given that option.
         """
         conflicting = next((name for name, value in others.items() if value), None)
-        if conflicting and (self.asks_server or self.read_keys):
-            option = "--dry-run=server" if self.asks_server else "--read-keys"
+        if conflicting and (self.is_server_dry_run or self.read_keys):
+            option = "--dry-run=server" if self.is_server_dry_run else "--read-keys"
             raise UsageError("options-contradict", f"{option} cannot be used with {conflicting}")
 
 
@@ -407,7 +407,7 @@ class Display(NamedTuple):
     verbose: Verbose = False
 
 
-def with_groups(command: Callable[..., Result]) -> Callable[..., Result]:
+def with_option_groups(command: Callable[..., Result]) -> Callable[..., Result]:
     """Decorate a command so that it can take a group of options as one parameter, a named tuple.
 
     typer does not see that parameter. It sees one parameter for each field of the group, with

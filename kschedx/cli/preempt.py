@@ -20,13 +20,13 @@ from kschedx.cli.options import (
     PageOutput,
     PodTarget,
     Sources,
-    with_groups,
+    with_option_groups,
 )
-from kschedx.cli.reading import Events, read
+from kschedx.cli.reading import EventsToRead, read_cluster_and_setup
 from kschedx.cli.writing import write_fix
 
 
-@with_groups
+@with_option_groups
 def preempt(
     pod: PodTarget,
     *,
@@ -62,8 +62,8 @@ def preempt(
     """
     if fix is not None and output is PageFormat.HTML:
         raise UsageError("options-contradict", "--fix cannot be used with -o html")
-    snapshot, setup = read(
-        sources, display, namespace=namespace, events=Events.ASKED, preemptor=pod
+    snapshot, setup = read_cluster_and_setup(
+        sources, display, namespace=namespace, events=EventsToRead.ASKED, preemptor=pod
     )
     # These imports are slow, and --help and usage errors do not need them.
     from kschedx.answers.preempt import PreemptQuestion

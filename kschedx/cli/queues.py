@@ -6,13 +6,20 @@ This module has the options and writes the output. `kschedx.answers.queues` comp
 import sys
 
 from kschedx.cli.live_cluster import add_cluster_options
-from kschedx.cli.options import Display, Namespace, Output, OutputFormat, Sources, with_groups
+from kschedx.cli.options import (
+    Display,
+    Namespace,
+    Output,
+    OutputFormat,
+    Sources,
+    with_option_groups,
+)
 from kschedx.cli.progress import progress_bar
-from kschedx.cli.reading import Input, read, require_nodes
+from kschedx.cli.reading import RequiredInput, read_cluster_and_setup, require_nodes
 from kschedx.cli.writing import write_report
 
 
-@with_groups
+@with_option_groups
 def queues(
     *,
     sources: Sources,
@@ -34,8 +41,10 @@ def queues(
       kschedx queues -f example:kueue
     """
     # Files may have only Kueue's objects, so whether they need nodes is decided after reading them.
-    need = Input.NOTHING if sources.filenames else Input.REPLAY
-    snapshot, setup = read(sources, display, namespace=namespace, need=need, with_operators=False)
+    need = RequiredInput.NOTHING if sources.filenames else RequiredInput.REPLAY
+    snapshot, setup = read_cluster_and_setup(
+        sources, display, namespace=namespace, need=need, with_operators=False
+    )
     from kschedx.answers.queues import queues as build_report
     from kschedx.model.api.kueue import ClusterQueue
     from kschedx.output.render.text.queues import render_queues

@@ -1,8 +1,9 @@
 """Reads the cluster that a command's options select, and sets up the schedulers to replay.
 
-Nearly every command begins with `read`. It returns a `Snapshot`, which holds the objects from files
-or from a live cluster, and a `Setup`, which holds the schedulers and their settings. The what-if
-options `--with FILE` and `--without pod/prod/low` add objects to the snapshot or remove some.
+Nearly every command begins with `read_cluster_and_setup`. It returns a `Snapshot`, which holds the
+objects from files or from a live cluster, and a `Setup`, which holds the schedulers and their
+settings. The what-if options `--with FILE` and `--without pod/prod/low` add objects to the snapshot
+or remove some.
 
 Most imports are inside the functions, so that importing a command stays fast.
 """
@@ -21,7 +22,7 @@ from typing import TYPE_CHECKING
 from kschedx.base.errors import EXIT_USAGE, RIGHTS_HINT, KschedxError, UsageError
 from kschedx.base.words import printable
 from kschedx.cli import garbage_collection
-from kschedx.cli.live_cluster import HeadStart, LiveCluster
+from kschedx.cli.live_cluster import EarlyViewBuilder, LiveCluster
 from kschedx.cli.options import AutoscalerOptions, Display, Sources
 from kschedx.cli.progress import progress_bar
 
@@ -36,7 +37,7 @@ if TYPE_CHECKING:
     from kschedx.replay.schedulers.choice import SchedulerChoice
 
 
-class Input(enum.Enum):
+class RequiredInput(enum.Enum):
     """The objects without which a command cannot work."""
 
     NOTHING = enum.auto()
@@ -49,7 +50,7 @@ class Input(enum.Enum):
     """All pods and all nodes, which a replay of the scheduler requires."""
 
 
-class Events(enum.Enum):
+class EventsToRead(enum.Enum):
     """Selects the Pending pods whose Events a command reads from a live cluster.
 
     Listing Events puts load on etcd, so each command reads only those that it needs.
@@ -61,15 +62,15 @@ class Events(enum.Enum):
     ALL = enum.auto()
 
 
-def read(
+def read_cluster_and_setup(
     sources: Sources,
     display: Display,
     autoscaler: AutoscalerOptions | None = None,
     *,
     namespace: str | None = None,
     target: str | None = None,
-    need: Input = Input.REPLAY,
-    events: Events = Events.NONE,
+    need: RequiredInput = RequiredInput.REPLAY,
+    events: EventsToRead = EventsToRead.NONE,
     live: LiveCluster | None = None,
     with_operators: bool = True,
     with_head_start: bool = False,
@@ -92,7 +93,7 @@ def read(
         events: The Events to read from a live cluster.
         live: A live cluster that is already selected, to reuse.
         with_operators: Whether to read the custom resources of operators from a live cluster.
-            With `Input.PODS` this is ignored: they are read if `target` is such a resource.
+            With `RequiredInput.PODS` this is ignored: they are read if `target` is such a resource.
         with_head_start: Whether to index the pods of a live cluster while they still arrive.
         takes_excerpts: Whether to accept objects of which some fields are unknown, such as those
             from the pasted output of `kubectl get pods`.
@@ -102,7 +103,7 @@ def read(
             files' objects of kinds that kschedx has no type for are kept for comparison.
         assumed: An invented cluster to use instead of reading one, for --no-cluster.
         on_raw: Called with the snapshot before defaults and admission are applied, which is what
-            `read_with_without` needs.
+            `apply_what_if_changes` needs.
 
     Raises:
         KschedxError: An option or the input cannot be used.
@@ -110,7 +111,7 @@ def read(
     from kschedx.base.record import replace
     from kschedx.model.api.pod import Pod
     from kschedx.model.snapshot.files.load import read_files
-    from kschedx.model.snapshot.kinds import OPERATED, find_kind, parse_object_name
+    from kschedx.model.snapshot.kinds import OPERATOR_KINDS, find_kind, parse_object_name
     from kschedx.replay.apiserver.with_without import apply_with_without
 
     live = live or LiveCluster(sources)
@@ -120,13 +121,13 @@ def read(
     default_namespace = namespace or live.namespace or "default"
     without = [parse_object_name(text, default_namespace) for text in sources.without or ()]
     size_limit = max_bytes(sources)
-    head_start = HeadStart(scheduler_choice)
+    head_start = EarlyViewBuilder(scheduler_choice)
     if assumed is not None:
         _refuse_cluster_options(sources, "--no-cluster")
         base = assumed
     elif sources.filenames:
         _refuse_cluster_options(sources, "-f")
-        with reading_bar(sources.filenames, display, later=added_files) as on_read:
+        with file_progress_bar(sources.filenames, display, later=added_files) as on_read:
             base = read_files(
                 sources.filenames,
                 complete=sources.complete,
@@ -139,15 +140,15 @@ def read(
         # A user who may not list all pods can still get an answer from a single namespace, unless
         # the scheduler has to be replayed.
         fallback_namespaces = (
-            () if need is Input.REPLAY else _candidate_namespaces(target, default_namespace)
+            () if need is RequiredInput.REPLAY else _candidate_namespaces(target, default_namespace)
         )
         # Each value has the fields of an `EventScope`: namespace, target, everything, preemptor.
         event_scopes = {
-            Events.ASKED: (namespace, target, False, preemptor),
-            Events.ALL: (namespace, target, True, preemptor),
+            EventsToRead.ASKED: (namespace, target, False, preemptor),
+            EventsToRead.ALL: (namespace, target, True, preemptor),
         }
-        if need is Input.PODS:
-            with_operators = find_kind((target or "").partition("/")[0]) in OPERATED
+        if need is RequiredInput.PODS:
+            with_operators = find_kind((target or "").partition("/")[0]) in OPERATOR_KINDS
         base = live.read(
             display,
             _required_kinds(need),
@@ -159,13 +160,13 @@ def read(
     base = _with_required_kinds(base, need)
 
     # `base` is the cluster as it was read, and `what_if` is that after --with and --without.
-    with reading_bar(added_files, display) as on_read:
+    with file_progress_bar(added_files, display) as on_read:
         what_if = apply_with_without(
             base, added_files, without, size_limit, on_read, namespace=default_namespace
         )
     if not takes_excerpts:
         _require_whole_objects(what_if)
-    if need is Input.REPLAY:
+    if need is RequiredInput.REPLAY:
         require_nodes(what_if, sources)
     on_raw(what_if)
     removed_pods = [base.get(Pod, key) for kind, key in without if kind is Pod]
@@ -189,13 +190,14 @@ def read(
     return snapshot, setup
 
 
-def read_with_without(
+def apply_what_if_changes(
     raw: "Snapshot", sources: Sources, text: str, without: Sequence[str], namespace: str
 ) -> "tuple[Snapshot, Setup]":
     """Add and remove objects as `--with` and `--without` do, without reading the cluster again.
 
-    `raw` is the snapshot that `read` has passed to `on_raw`. `text` has the objects to add, as YAML
-    or JSON. `without` names the objects to remove, and `namespace` is the default for both.
+    `raw` is the snapshot that `read_cluster_and_setup` has passed to `on_raw`. `text` has the
+    objects to add, as YAML or JSON. `without` names the objects to remove, and `namespace` is the
+    default for both.
     Raises KschedxError if the text or a name cannot be used.
     """
     from kschedx.model.api.pod import Pod
@@ -229,10 +231,10 @@ def _simulate_reactions(
     `base` and `what_if` are the cluster before and after --with and --without. `prepared` is
     `what_if` with its defaults, and is returned unchanged if there is nothing to react to.
     """
-    from kschedx.answers.with_without import after_reactions, changed_objects
+    from kschedx.answers.with_without import changed_objects, simulate_controller_reactions
 
     changes = changed_objects(base, what_if)
-    return after_reactions(prepared, changes, setup) if changes else (prepared, setup)
+    return simulate_controller_reactions(prepared, changes, setup) if changes else (prepared, setup)
 
 
 def _source_name(sources: Sources, live: LiveCluster, server: "Release") -> str:
@@ -242,8 +244,8 @@ def _source_name(sources: Sources, live: LiveCluster, server: "Release") -> str:
     paths = sources.filenames or ()
     files = ["standard input" if path == "-" else Path(path).name or path for path in paths]
     name = printable(join_names(files) or live.access.target.shown)
-    if server.instead_of:
-        name += f" (untested Kubernetes {server.instead_of}, replayed as {server.version})"
+    if server.unsupported_version:
+        name += f" (untested Kubernetes {server.unsupported_version}, replayed as {server.version})"
     return f"{name}, with your changes" if sources.with_files or sources.without else name
 
 
@@ -255,10 +257,10 @@ def _apply_defaults_and_set_up(
     `removed` are the pods that --without has removed, whose devices become free. `request` has the
     user's scheduler options.
     """
-    from kschedx.answers.setup import other_names, set_up
+    from kschedx.answers.setup import kube_based_scheduler_names, set_up
     from kschedx.base.record import replace
     from kschedx.model.api.core import ConfigMap
-    from kschedx.model.api.optional import VOLCANO_MAP
+    from kschedx.model.api.optional import VOLCANO_CONFIG_MAP
     from kschedx.model.api.pod import Pod
     from kschedx.model.cluster.device_claims import create_device_claims, release_devices
     from kschedx.model.snapshot.files.load import apply_server_defaults
@@ -268,9 +270,11 @@ def _apply_defaults_and_set_up(
     snapshot = apply_server_defaults(snapshot, release_of(request, snapshot.version))
     snapshot = create_device_claims(snapshot.never_created(Pod).values(), snapshot)
     config_maps = snapshot.all(ConfigMap).values()
-    volcano_settings = next((item for item in config_maps if item.name == VOLCANO_MAP), None)
+    volcano_settings = next((item for item in config_maps if item.name == VOLCANO_CONFIG_MAP), None)
     request = replace(
-        request, volcano_settings=volcano_settings, other_names=tuple(other_names(snapshot))
+        request,
+        volcano_settings=volcano_settings,
+        other_names=tuple(kube_based_scheduler_names(snapshot)),
     )
     return snapshot, set_up(request, snapshot.version)
 
@@ -290,15 +294,19 @@ def _candidate_namespaces(target: str | None, default: str) -> tuple[str, ...]:
     return (default,)
 
 
-def _required_kinds(need: Input) -> "tuple[type[Object], ...]":
+def _required_kinds(need: RequiredInput) -> "tuple[type[Object], ...]":
     from kschedx.model.api.node import Node
     from kschedx.model.api.pod import Pod
 
-    return {Input.NOTHING: (), Input.PODS: (Pod,), Input.REPLAY: (Pod, Node)}[need]
+    return {
+        RequiredInput.NOTHING: (),
+        RequiredInput.PODS: (Pod,),
+        RequiredInput.REPLAY: (Pod, Node),
+    }[need]
 
 
 @contextmanager
-def reading_bar(
+def file_progress_bar(
     paths: Sequence[str], display: Display, later: Sequence[str] = ()
 ) -> "Iterator[OnRead]":
     """Show a progress bar while the files in `paths` are read.
@@ -338,11 +346,11 @@ def _autoscaler_settings(options: AutoscalerOptions) -> "AutoscalerSettings":
     return AutoscalerSettings(
         ignored=options.no_autoscaler,
         instance_types=read_instance_types(path) if path is not None else (),
-        node_start_seconds=parse_seconds("--node-start-seconds", options.node_start_seconds),
+        node_start_seconds=parse_seconds_option("--node-start-seconds", options.node_start_seconds),
     )
 
 
-def parse_seconds(option: str, value: float) -> Fraction | int:
+def parse_seconds_option(option: str, value: float) -> Fraction | int:
     """Convert the value of an option, in seconds, to an int or an exact Fraction.
 
     Raises UsageError if the value is infinite or NaN.
@@ -402,7 +410,7 @@ def require_nodes(snapshot: "Snapshot", sources: Sources) -> None:
     """
     from kschedx.model.api.node import Node
 
-    _require_kinds(snapshot, Input.REPLAY)
+    _require_kinds(snapshot, RequiredInput.REPLAY)
     if not snapshot.all(Node) and not snapshot.read(Node):
         raise KschedxError(
             "no-nodes",
@@ -429,7 +437,7 @@ def _require_whole_objects(snapshot: "Snapshot") -> None:
         )
 
 
-def _require_kinds(snapshot: "Snapshot", need: Input) -> None:
+def _require_kinds(snapshot: "Snapshot", need: RequiredInput) -> None:
     """Raise KschedxError if the user lacked permission to list a kind that the command needs."""
     for kind in _required_kinds(need):
         if kind.kind_name in snapshot.unread:
@@ -441,15 +449,15 @@ def _require_kinds(snapshot: "Snapshot", need: Input) -> None:
             )
 
 
-def _with_required_kinds(snapshot: "Snapshot", need: Input) -> "Snapshot":
+def _with_required_kinds(snapshot: "Snapshot", need: RequiredInput) -> "Snapshot":
     """Check that the needed kinds were read. For a replay, infer the missing ReplicaSets."""
     from kschedx.model.cluster.missing_owners import with_implied_replica_sets
 
     _require_kinds(snapshot, need)
-    return with_implied_replica_sets(snapshot) if need is Input.REPLAY else snapshot
+    return with_implied_replica_sets(snapshot) if need is RequiredInput.REPLAY else snapshot
 
 
-def stated_release(sources: Sources) -> "Release":
+def release_from_options(sources: Sources) -> "Release":
     """Return the release of Kubernetes that the options select if no cluster is read."""
     from kschedx.replay.schedulers.factory import release_of
 
@@ -461,13 +469,13 @@ def _scheduler_choice(sources: Sources) -> "SchedulerChoice":
 
     Raises KschedxError if a setting is invalid or not supported.
     """
-    from kschedx.model.api.release import OLDEST_TYPED, parse_release
+    from kschedx.model.api.release import OLDEST_REQUESTABLE_MINOR, parse_release
     from kschedx.replay.schedulers.choice import SchedulerChoice
 
-    gates = parse_gates(sources.feature_gates or ())
+    gates = parse_feature_gates(sources.feature_gates or ())
     if sources.k8s_version is not None:
         try:
-            parse_release(sources.k8s_version, oldest=OLDEST_TYPED)
+            parse_release(sources.k8s_version, oldest=OLDEST_REQUESTABLE_MINOR)
         except KschedxError as error:
             error.exit_code = EXIT_USAGE  # the fault is in the option, and not in the cluster
             raise
@@ -497,7 +505,7 @@ def _print_details(snapshot: "Snapshot", setup: "Setup") -> None:
     print(f"replayed: {setup.scheduler.name}", file=sys.stderr)  # noqa: T201
 
 
-def parse_gates(texts: Sequence[str]) -> dict[str, bool]:
+def parse_feature_gates(texts: Sequence[str]) -> dict[str, bool]:
     """Parse feature gates such as "A=true,B=false".
 
     If a gate is set twice, the last value wins, as in kube-scheduler. Raises UsageError for an

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING
 from kschedx.base.errors import KschedxError, UsageError
 from kschedx.cli import garbage_collection
 from kschedx.cli.live_cluster import LiveCluster
-from kschedx.cli.options import AskingOptions, AutoscalerOptions, Display, Sources
-from kschedx.cli.reading import Events, Input, read
+from kschedx.cli.options import AutoscalerOptions, Display, ServerQueryOptions, Sources
+from kschedx.cli.reading import EventsToRead, RequiredInput, read_cluster_and_setup
 
 if TYPE_CHECKING:
     from kschedx.answers.setup import Setup
@@ -32,7 +32,7 @@ class Rereader:
         sources: Sources,
         display: Display,
         autoscaler: AutoscalerOptions,
-        asking: AskingOptions | None = None,
+        asking: ServerQueryOptions | None = None,
     ) -> None:
         self._files = tuple(sources.filenames or ())
         self._with_files = tuple(sources.with_files or ())
@@ -46,7 +46,7 @@ class Rereader:
         self._display = display
         self._autoscaler = autoscaler
         self._cluster = LiveCluster(sources)
-        self._asking = asking or AskingOptions()
+        self._asking = asking or ServerQueryOptions()
         # Load the kubeconfig now, so that a later `kubectl config use-context` does not switch the
         # cluster. If that fails, the first read reports the error.
         with suppress(KschedxError):
@@ -55,7 +55,7 @@ class Rereader:
         self.source = ""
         """What was read last, such as "context prod" or "cluster.json"."""
 
-    def ask(
+    def query_server(
         self, snapshot: "Snapshot", find_writes: "Callable[[Snapshot], Sequence[Write]]"
     ) -> "Snapshot":
         """Return the snapshot with the API server's answers for --dry-run=server and --read-keys.
@@ -68,7 +68,7 @@ class Rereader:
         )
 
     @property
-    def live(self) -> bool:
+    def is_live(self) -> bool:
         """Whether the input is a live cluster rather than files."""
         return not self._files
 
@@ -78,24 +78,24 @@ class Rereader:
 
         Raises KschedxError if no cluster is configured.
         """
-        return self._cluster.access.target.shown if self.live else ""
+        return self._cluster.access.target.shown if self.is_live else ""
 
     @property
     def changed(self) -> bool:
         """Whether the input may have changed since the last read. Always true for a cluster."""
-        return self.live or self._states_at_last_read != self._file_states()
+        return self.is_live or self._states_at_last_read != self._file_states()
 
     def read(
         self,
-        need: Input = Input.REPLAY,
+        need: RequiredInput = RequiredInput.REPLAY,
         namespace: str | None = None,
         target: str | None = None,
-        events: Events = Events.ALL,
+        events: EventsToRead = EventsToRead.ALL,
         on_raw: "Callable[[Snapshot], None]" = lambda _: None,
     ) -> "tuple[Snapshot, Setup]":
         """Read the cluster again, and return its snapshot and the scheduler setup.
 
-        The parameters are those of `kschedx.cli.reading.read`.
+        The parameters are those of `kschedx.cli.reading.read_cluster_and_setup`.
 
         The snapshot's notes are printed only on the first read. Callers should drop the previous
         snapshot first, so that its memory can be freed. Raises KschedxError if the input cannot be
@@ -104,7 +104,7 @@ class Rereader:
         garbage_collection.free_old_snapshots()
         # Taken before the read, so that a file that changes meanwhile is read again next time.
         states = self._file_states()
-        snapshot, setup = read(
+        snapshot, setup = read_cluster_and_setup(
             self.sources,
             self._display,
             self._autoscaler,

@@ -15,14 +15,14 @@ from kschedx.cli.options import (
     OutputFormat,
     PodTarget,
     Sources,
-    with_groups,
+    with_option_groups,
 )
 from kschedx.cli.progress import progress_bar
-from kschedx.cli.reading import read
+from kschedx.cli.reading import read_cluster_and_setup
 from kschedx.cli.writing import write_report
 
 
-@with_groups
+@with_option_groups
 def score(
     pod: PodTarget,
     *,
@@ -42,11 +42,13 @@ def score(
       kschedx score prod/api-7
       kschedx score prod/api-7 --top 3 -f cluster.json
     """
-    snapshot, setup = read(sources, display, namespace=namespace, with_operators=False)
+    snapshot, setup = read_cluster_and_setup(
+        sources, display, namespace=namespace, with_operators=False
+    )
     from kschedx.answers.score import score as build_report
     from kschedx.output.render.text.score import render_score
 
     with progress_bar(sys.stderr, "replaying", quiet=display.quiet):
-        report = build_report(snapshot, pod, namespace, setup).top(top)
+        report = build_report(snapshot, pod, namespace, setup).with_best_nodes(top)
     write_report(report, render_score, output, display, source=setup.source)
     return 0

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 class ScriptPrograms:
-    """The readers for `helm`, for `kubectl -k` and for kubectl's preferences in one script.
+    """The readers for `read_helm_line`, `kubectl -k` and kubectl's preferences in one script.
 
     `may_download` is the option --download, which allows remote charts and bases.
     """
@@ -43,8 +43,8 @@ class ScriptPrograms:
 
         return HelmReader(self._workstation)
 
-    def helm(self, line: Line) -> Script:
-        """Parse one `helm` line of the script. Raises UnreadableError.
+    def read_helm_line(self, line: Line) -> Script:
+        """Parse one `read_helm_line` line of the script. Raises UnreadableError.
 
         If kschedx reads a live cluster, helm may then read its installed releases too.
         """
@@ -68,13 +68,13 @@ class ScriptPrograms:
 
         return command_defaults(self._sources.kubectl.kuberc or "")
 
-    def kustomization(self, folder: str) -> list[dict[str, Any]]:
+    def build_kustomization(self, folder: str) -> list[dict[str, Any]]:
         """Return the objects that kustomize builds from a folder. Raises UnreadableError."""
         from kschedx.changes.deploy.errors import UnreadableError
-        from kschedx.model.api.release import DEFAULT, parse_release
+        from kschedx.model.api.release import DEFAULT_MINOR, parse_release
         from kschedx.model.repository.problems import NotRenderedError
 
         try:
-            return self._workstation.kustomization(folder, parse_release(f"1.{DEFAULT}"))
+            return self._workstation.kustomization(folder, parse_release(f"1.{DEFAULT_MINOR}"))
         except NotRenderedError as error:
             raise UnreadableError(str(error)) from None

@@ -26,16 +26,16 @@ from kschedx.cli.options import (
     Sources,
     UnusedNamespace,
     parse_duration_option,
-    with_groups,
+    with_option_groups,
 )
-from kschedx.cli.reading import read
+from kschedx.cli.reading import read_cluster_and_setup
 from kschedx.cli.simulation_output import (
     NoFixes,
     SimulationOutput,
     StartSeconds,
     StopSeconds,
-    strictness_of,
-    timing_of,
+    parse_strictness,
+    parse_timing,
 )
 
 if TYPE_CHECKING:
@@ -46,7 +46,7 @@ if TYPE_CHECKING:
 _drain_option = functools.partial(typer.Option, rich_help_panel="Options of kubectl drain")
 
 
-@with_groups
+@with_option_groups
 def simulate_drain(
     nodes: Annotated[
         list[str] | None,
@@ -145,12 +145,14 @@ def simulate_drain(
       kschedx simulate-drain -l pool=workers --timeout=10m -f cluster.json
       kschedx simulate-drain --each --ignore-daemonsets
     """
-    require_nodes_named(nodes, selector, "simulate-drain", each=each, fix=fix)
-    report_output = SimulationOutput(output, details, fix, strictness_of(fail_on, accept), display)
+    require_node_selection(nodes, selector, "simulate-drain", each=each, fix=fix)
+    report_output = SimulationOutput(
+        output, details, fix, parse_strictness(fail_on, accept), display
+    )
     report_output.validate(no_fixes=no_fixes)
     timeout_seconds = parse_duration_option(timeout) or 0
-    timing = timing_of(stop_seconds, start_seconds)
-    snapshot, setup = read(sources, display, autoscaler, namespace=namespace)
+    timing = parse_timing(stop_seconds, start_seconds)
+    snapshot, setup = read_cluster_and_setup(sources, display, autoscaler, namespace=namespace)
     from kschedx.answers.drain import DrainPlan
     from kschedx.changes.scenarios.drain.kubectl import DrainOptions
     from kschedx.model.api.selectors import EVERYTHING, parse_selector_text
@@ -171,24 +173,24 @@ def simulate_drain(
     )
     # simulate-failure takes `--each node`, so users may type that here too. Unless a node is really
     # called "node", the word then means all nodes.
-    if each and nodes == ["node"] and "node" not in named_nodes(snapshot, None, None):
+    if each and nodes == ["node"] and "node" not in resolve_node_names(snapshot, None, None):
         nodes = None
-    node_names = named_nodes(snapshot, nodes, selector)
+    node_names = resolve_node_names(snapshot, nodes, selector)
     if not each:
         return run_drain(snapshot, node_names, setup, plan, sources, output=report_output)
-    from kschedx.answers.each_node import EachCase
+    from kschedx.answers.each_node import CaseRunner
     from kschedx.cli.processes import map_in_processes
     from kschedx.output.reports.cards.what_if import what_if_card
 
-    writer = report_output.writer(snapshot, sources, setup.source)
+    writer = report_output.make_writer(snapshot, sources, setup.source)
     with writer.progress("simulating") as on_progress:
         on_settled = writer.on_settled(what_if_card, fix)
-        cases = EachCase(snapshot, setup, node_names, map_in_processes, on_progress, on_settled)
-        report = cases.drains(plan)
+        cases = CaseRunner(snapshot, setup, node_names, map_in_processes, on_progress, on_settled)
+        report = cases.simulate_drains(plan)
     return report_output.write(report, sources, writer)
 
 
-def require_nodes_named(
+def require_node_selection(
     nodes: Sequence[str] | None, selector: str | None, command: str, *, each: bool, fix: int | None
 ) -> None:
     """Raise UsageError unless node names, a selector or --each say which nodes are meant.
@@ -208,7 +210,7 @@ def require_nodes_named(
     raise UsageError("options-contradict", problem, hint=f"see kschedx {command} --help")
 
 
-def named_nodes(
+def resolve_node_names(
     snapshot: "Snapshot", nodes: Sequence[str] | None, selector: str | None
 ) -> tuple[str, ...]:
     """Return the names of the given `nodes`, or else of the nodes that match the `selector`.
@@ -239,7 +241,7 @@ def run_drain(
     from kschedx.base.record import replace
     from kschedx.output.reports.cards.drain import drain_card
 
-    writer = output.writer(snapshot, sources, setup.source)
+    writer = output.make_writer(snapshot, sources, setup.source)
     # A terminal gets the first lines of the answer while the search for fixes goes on.
     plan = replace(plan, on_settled=writer.on_settled(drain_card, output.fix))
     with writer.progress("simulating") as on_progress:

@@ -21,24 +21,24 @@ from kschedx.cli.options import (
     PageOutput,
     Sources,
     UnusedNamespace,
-    with_groups,
+    with_option_groups,
 )
-from kschedx.cli.reading import read
-from kschedx.cli.simulate_drain import named_nodes, require_nodes_named
+from kschedx.cli.reading import read_cluster_and_setup
+from kschedx.cli.simulate_drain import require_node_selection, resolve_node_names
 from kschedx.cli.simulation_output import (
     NoFixes,
     SimulationOutput,
     StartSeconds,
     StopSeconds,
-    strictness_of,
-    timing_of,
+    parse_strictness,
+    parse_timing,
 )
 
 if TYPE_CHECKING:
     from kschedx.output.reports.what_if import WhatIfReport
 
 
-@with_groups
+@with_option_groups
 def simulate_failure(
     nodes: Annotated[
         list[str] | None,
@@ -97,18 +97,20 @@ def simulate_failure(
       kschedx simulate-failure -l topology.kubernetes.io/zone=b
     """
     simulates_each = each is not None or (not nodes and selector is None)
-    require_nodes_named(nodes, selector, "simulate-failure", each=simulates_each, fix=fix)
-    report_output = SimulationOutput(output, details, fix, strictness_of(fail_on, accept), display)
+    require_node_selection(nodes, selector, "simulate-failure", each=simulates_each, fix=fix)
+    report_output = SimulationOutput(
+        output, details, fix, parse_strictness(fail_on, accept), display
+    )
     report_output.validate(no_fixes=no_fixes)
-    timing = timing_of(stop_seconds, start_seconds)
-    snapshot, setup = read(sources, display, autoscaler, namespace=namespace)
+    timing = parse_timing(stop_seconds, start_seconds)
+    snapshot, setup = read_cluster_and_setup(sources, display, autoscaler, namespace=namespace)
     from kschedx.answers import failure
-    from kschedx.answers.each_node import EachCase
+    from kschedx.answers.each_node import CaseRunner
     from kschedx.cli.processes import map_in_processes
     from kschedx.output.reports.cards.what_if import what_if_card
 
-    node_names = named_nodes(snapshot, nodes, selector)
-    writer = report_output.writer(snapshot, sources, setup.source)
+    node_names = resolve_node_names(snapshot, nodes, selector)
+    writer = report_output.make_writer(snapshot, sources, setup.source)
     # A terminal gets the first lines of the answer while the search for fixes goes on.
     on_settled = writer.on_settled(what_if_card, fix)
     plan = failure.FailurePlan(
@@ -122,8 +124,10 @@ def simulate_failure(
     report: WhatIfReport
     with writer.progress("simulating") as on_progress:
         if simulates_each:
-            cases = EachCase(snapshot, setup, node_names, map_in_processes, on_progress, on_settled)
-            report = cases.failures(each, plan)
+            cases = CaseRunner(
+                snapshot, setup, node_names, map_in_processes, on_progress, on_settled
+            )
+            report = cases.simulate_failures(each, plan)
         else:
             report = failure.simulate_failure(snapshot, node_names, setup, plan)
     return report_output.write(report, sources, writer)

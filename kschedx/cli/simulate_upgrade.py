@@ -26,7 +26,6 @@ from kschedx.cli.options import (
     PRUNE_HELP,
     Accept,
     AllNamespaces,
-    AskingOptions,
     AutoscalerOptions,
     Details,
     Display,
@@ -35,17 +34,23 @@ from kschedx.cli.options import (
     Namespace,
     PageFormat,
     PageOutput,
+    ServerQueryOptions,
     Sources,
-    with_groups,
+    with_option_groups,
 )
-from kschedx.cli.reading import max_bytes, read, reading_bar, refuse_stdin_twice
+from kschedx.cli.reading import (
+    file_progress_bar,
+    max_bytes,
+    read_cluster_and_setup,
+    refuse_stdin_twice,
+)
 from kschedx.cli.simulate_drain import run_drain
 from kschedx.cli.simulation_output import (
     SimulationOutput,
     StartSeconds,
     StopSeconds,
-    strictness_of,
-    timing_of,
+    parse_strictness,
+    parse_timing,
 )
 
 if TYPE_CHECKING:
@@ -127,7 +132,7 @@ class Order(enum.StrEnum):
     BOTH = "both"
 
 
-@with_groups
+@with_option_groups
 def simulate_upgrade(
     target: Annotated[
         str | None,
@@ -222,7 +227,7 @@ def simulate_upgrade(
     stop_seconds: StopSeconds = None,
     start_seconds: StartSeconds = 10,
     sources: Sources,
-    asking: AskingOptions,
+    asking: ServerQueryOptions,
     autoscaler: AutoscalerOptions,
     namespace: Namespace = None,
     all_namespaces: AllNamespaces = False,
@@ -250,13 +255,15 @@ def simulate_upgrade(
     """
     no_fixes = no_fixes or no_remedies
     no_new_pods = no_new_pods or no_arrivals
-    timing = timing_of(stop_seconds, start_seconds)
-    report_output = SimulationOutput(output, details, fix, strictness_of(fail_on, accept), display)
+    timing = parse_timing(stop_seconds, start_seconds)
+    report_output = SimulationOutput(
+        output, details, fix, parse_strictness(fail_on, accept), display
+    )
     report_output.validate(no_fixes=no_fixes)
     if to is None and (base or prune is not None):
         raise _contradiction("--base, --prune and --no-prune need --to")
     seeks_maximum = replicas == MAX or any(f"={MAX}" in text for text in requests or ())
-    asking.refuse(
+    asking.refuse_together_with(
         {"-f": sources.filenames, "--all": every, "--nodes": node_upgrade.nodes, MAX: seeks_maximum}
     )
     has_changes = bool(image or requests or to or replicas is not None)
@@ -288,7 +295,7 @@ def simulate_upgrade(
         )
     refuse_stdin_twice([to or "", *(base or ()), *(sources.filenames or ())])
     live = LiveCluster(sources)
-    snapshot, setup = read(
+    snapshot, setup = read_cluster_and_setup(
         sources, display, autoscaler, namespace=namespace, live=live, writes=bool(to)
     )
     from kschedx.answers.upgrade import UpgradeOptions
@@ -298,7 +305,7 @@ def simulate_upgrade(
     from kschedx.output.reports.cards.upgrade import rollout_card
     from kschedx.output.reports.settled import ignore_unfinished
 
-    writer = report_output.writer(snapshot, sources, setup.source)
+    writer = report_output.make_writer(snapshot, sources, setup.source)
     # The beginning of the answer can be shown early only for a single rollout. With --all or --to,
     # the answer may sum up several simulations.
     is_single_rollout = not every and to is None
@@ -309,7 +316,7 @@ def simulate_upgrade(
         fixes=not no_fixes,
         all_fixes=report_output.shows_all_fixes,
         new_pods=not no_new_pods,
-        spread=map_in_processes,
+        parallel_map=map_in_processes,
         on_settled=writer.on_settled(rollout_card, fix) if is_single_rollout else ignore_unfinished,
     )
     if every:
@@ -355,7 +362,7 @@ def _read_change(
     from kschedx.changes.deploy.manifests.plan import ManifestChange
     from kschedx.model.snapshot.files.manifests import read_manifests
 
-    with reading_bar((to, *(base or ())), display) as on_read:
+    with file_progress_bar((to, *(base or ())), display) as on_read:
         manifests_in = functools.partial(
             read_manifests, namespace=namespace, max_bytes=max_bytes(sources), on_read=on_read
         )
@@ -377,11 +384,13 @@ def _find_maximum(
 
     Write the report, and return the exit code.
     """
-    snapshot, setup = read(sources, output.display, autoscaler, namespace=namespace)
+    snapshot, setup = read_cluster_and_setup(
+        sources, output.display, autoscaler, namespace=namespace
+    )
     from kschedx.answers.maximum import find_maximum
     from kschedx.answers.upgrade import UpgradeOptions
 
-    writer = output.writer(snapshot, sources, setup.source)
+    writer = output.make_writer(snapshot, sources, setup.source)
     with writer.progress("searching") as on_progress:
         question = maximum.question(snapshot, target, namespace, on_progress)
         report = find_maximum(snapshot, question, setup, UpgradeOptions(timing=timing))
@@ -505,7 +514,7 @@ def _upgrade_nodes(
     selectors = list(map(parse_selector_text, upgrade.nodes))
     allocatable_changes = _parse_allocatable_changes(upgrade.allocatable or "")
     surge = None if upgrade.surge is None else _parse_surge(upgrade.surge)
-    snapshot, setup = read(sources, output.display, autoscaler)
+    snapshot, setup = read_cluster_and_setup(sources, output.display, autoscaler)
     matches = (name for selector in selectors for name in selected_nodes(snapshot, selector))
     node_names = tuple(dict.fromkeys(matches))
     cloud = upgrade.like.value if upgrade.like is not None else ""

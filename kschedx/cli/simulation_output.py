@@ -15,7 +15,7 @@ from kschedx.base.errors import EXIT_FINDING, KschedxError, UsageError
 from kschedx.cli.answer_writer import AnswerWriter
 from kschedx.cli.live_cluster import add_cluster_options
 from kschedx.cli.options import Display, PageFormat, Sources
-from kschedx.cli.reading import parse_seconds
+from kschedx.cli.reading import parse_seconds_option
 from kschedx.cli.writing import write_fix
 
 if TYPE_CHECKING:
@@ -50,16 +50,16 @@ StartSeconds = Annotated[
 NoFixes = Annotated[bool, typer.Option("--no-fixes", help="Do not search for fixes.")]
 
 
-def timing_of(stop_seconds: float | None, start_seconds: float) -> "Timing":
+def parse_timing(stop_seconds: float | None, start_seconds: float) -> "Timing":
     """Return the timing that --stop-seconds and --start-seconds set. Raises UsageError."""
     from kschedx.model.cluster.clock import Timing
 
-    stop = None if stop_seconds is None else parse_seconds("--stop-seconds", stop_seconds)
-    start = parse_seconds("--start-seconds", start_seconds)
+    stop = None if stop_seconds is None else parse_seconds_option("--stop-seconds", stop_seconds)
+    start = parse_seconds_option("--start-seconds", start_seconds)
     return Timing(stop_seconds=stop, start_seconds=start)
 
 
-def strictness_of(fail_on: Sequence[str] | None, accept: Sequence[str] | None) -> "Strictness":
+def parse_strictness(fail_on: Sequence[str] | None, accept: Sequence[str] | None) -> "Strictness":
     """Parse --fail-on and --accept, which decide what gives exit code 1. Raises UsageError."""
     from kschedx.findings.accept import Acceptance
     from kschedx.findings.fail_on import Strictness
@@ -68,7 +68,7 @@ def strictness_of(fail_on: Sequence[str] | None, accept: Sequence[str] | None) -
     return Strictness.of(fail_on or ()).accepting(accepted)
 
 
-def write_remarks(lines: Iterable[str]) -> None:
+def write_exit_code_remarks(lines: Iterable[str]) -> None:
     """Write lines about the exit code to standard error, after the report."""
     sys.stdout.flush()
     sys.stderr.writelines(f"{line}\n" for line in lines)
@@ -96,7 +96,7 @@ class SimulationOutput(NamedTuple):
             other = "--no-fixes" if no_fixes else "-o html"
             raise UsageError("options-contradict", f"--fix cannot be used with {other}")
 
-    def writer(self, snapshot: "Snapshot", sources: Sources, source: str) -> AnswerWriter:
+    def make_writer(self, snapshot: "Snapshot", sources: Sources, source: str) -> AnswerWriter:
         """Return the object that shows the progress and writes the answer.
 
         `source` names the input for the footer, such as "context prod" or "cluster.json".
@@ -140,7 +140,7 @@ class SimulationOutput(NamedTuple):
         code = self.strictness.exit_code(report.outcome, assessment, harms=bool(report.harmed))
         failing = assessment if code == EXIT_FINDING else None
         first_fixes = () if isinstance(report, RolloutList) else report.fixes[:1]
-        write_remarks(self.strictness.remarks(assessment, failing, first_fixes))
+        write_exit_code_remarks(self.strictness.remarks(assessment, failing, first_fixes))
         return code
 
 

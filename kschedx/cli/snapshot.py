@@ -16,16 +16,16 @@ from kschedx.cli.options import (
     OutputFormat,
     Sources,
     namespace_option,
-    with_groups,
+    with_option_groups,
 )
 from kschedx.cli.progress import progress_bar
-from kschedx.cli.reading import Events, Input, read
+from kschedx.cli.reading import EventsToRead, RequiredInput, read_cluster_and_setup
 from kschedx.cli.writing import write_report
 
 STDOUT = "-"
 
 
-@with_groups
+@with_option_groups
 def snapshot(
     file: Annotated[
         str,
@@ -85,17 +85,17 @@ def snapshot(
     """
     if redact and with_messages:
         raise UsageError("options-contradict", "--with-messages cannot be used with --redact")
-    cluster, setup = read(
+    cluster, setup = read_cluster_and_setup(
         sources,
         display,
         namespace=namespace,
-        need=Input.NOTHING,
-        events=Events.ALL,
+        need=RequiredInput.NOTHING,
+        events=EventsToRead.ALL,
         with_reactions=False,
     )
     from kschedx.answers.take_snapshot import take_snapshot
     from kschedx.base.record import replace
-    from kschedx.model.snapshot.files.save import write
+    from kschedx.model.snapshot.files.save import write_snapshot_file
     from kschedx.output.render.text.snapshot import render_snapshot
 
     progress_label = "redacting" if redact else "saving"
@@ -111,7 +111,7 @@ def snapshot(
         )
         # For stdout, all chunks are produced first, so that an error leaves no partial output.
         chunks = list(taken.content) if file == STDOUT else []
-        size = 0 if file == STDOUT else write(taken.content, Path(file))
+        size = 0 if file == STDOUT else write_snapshot_file(taken.content, Path(file))
     if file == STDOUT:
         sys.stdout.buffer.writelines(chunks)
         return

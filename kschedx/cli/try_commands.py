@@ -14,11 +14,10 @@ import typer
 
 from kschedx.base.errors import KschedxError, UsageError
 from kschedx.cli.command_line import ARGUMENTS
-from kschedx.cli.completion import complete_namespace, complete_tried
+from kschedx.cli.completion import complete_namespace, complete_try_command
 from kschedx.cli.live_cluster import LiveCluster
 from kschedx.cli.options import (
     Accept,
-    AskingOptions,
     AutoscalerOptions,
     Details,
     Display,
@@ -26,26 +25,27 @@ from kschedx.cli.options import (
     FixNumber,
     PageFormat,
     PageOutput,
+    ServerQueryOptions,
     Sources,
     namespace_option,
-    with_groups,
+    with_option_groups,
 )
-from kschedx.cli.reading import max_bytes, read, refuse_stdin_twice
+from kschedx.cli.reading import max_bytes, read_cluster_and_setup, refuse_stdin_twice
 from kschedx.cli.script_programs import ScriptPrograms
 from kschedx.cli.simulation_output import (
     NoFixes,
     SimulationOutput,
     StartSeconds,
     StopSeconds,
-    strictness_of,
-    timing_of,
+    parse_strictness,
+    parse_timing,
 )
 
 if TYPE_CHECKING:
     from kschedx.changes.deploy.kubectl.reader import Script
 
 
-@with_groups
+@with_option_groups
 def try_commands(
     words: Annotated[
         list[str] | None,
@@ -53,7 +53,7 @@ def try_commands(
             metavar="kubectl ...",
             help="A command of kubectl, k, oc or helm as you would type it, a script in quotes, "
             "or - for a script on standard input.",
-            autocompletion=complete_tried,
+            autocompletion=complete_try_command,
             show_default=False,
         ),
     ] = None,
@@ -77,7 +77,7 @@ def try_commands(
     no_fixes: NoFixes = False,
     fix: FixNumber = None,
     sources: Sources,
-    asking: AskingOptions,
+    asking: ServerQueryOptions,
     autoscaler: AutoscalerOptions,
     namespace: Annotated[
         str | None,
@@ -108,10 +108,12 @@ def try_commands(
       kschedx try -f cluster.json kubectl delete node worker-3
       kschedx try --env NODE=worker-3 - < runbook.sh
     """
-    report_output = SimulationOutput(output, details, fix, strictness_of(fail_on, accept), display)
+    report_output = SimulationOutput(
+        output, details, fix, parse_strictness(fail_on, accept), display
+    )
     report_output.validate(no_fixes=no_fixes)
-    timing = timing_of(stop_seconds, start_seconds)
-    asking.refuse({"-f": sources.filenames})
+    timing = parse_timing(stop_seconds, start_seconds)
+    asking.refuse_together_with({"-f": sources.filenames})
     programs = ScriptPrograms(sources, may_download=download)
     script = _read_script(words or (), env or (), sources, programs)
     if not sources.filenames:
@@ -119,7 +121,7 @@ def try_commands(
         sources = sources._replace(context=script.context, kubeconfig=script.kubeconfig)
     _drop_script_from_arguments()
     live = LiveCluster(sources)
-    snapshot, setup = read(
+    snapshot, setup = read_cluster_and_setup(
         sources, display, autoscaler, namespace=namespace, live=live, writes=True
     )
     from kschedx.answers.script import try_script
@@ -131,7 +133,7 @@ def try_commands(
     snapshot = replace(snapshot, context_namespace=namespace or snapshot.context_namespace)
     # This contacts the API server only with --dry-run=server or --read-keys.
     snapshot = live.ask(asking, snapshot, lambda s: writes_of_script(s, script, setup), display)
-    writer = report_output.writer(snapshot, sources, setup.source)
+    writer = report_output.make_writer(snapshot, sources, setup.source)
     with writer.progress("simulating"):
         options = UpgradeOptions(
             timing=timing, fixes=not no_fixes, all_fixes=report_output.shows_all_fixes
@@ -159,7 +161,7 @@ def _read_script(
     from kschedx.changes.deploy.kubectl.reader import Readers
     from kschedx.changes.deploy.shell.limits import MAX_SCRIPT_BYTES, require_size
     from kschedx.changes.deploy.shell.reading import given_variables, read_script
-    from kschedx.model.snapshot.files.sources import STDIN_NAME, documents, in_utf_8
+    from kschedx.model.snapshot.files.sources import STDIN_NAME, load_documents, to_utf_8
     from kschedx.replay.apiserver.named import ManifestFile
 
     # All paths that this run reads. At most one of them may be "-", for standard input.
@@ -169,9 +171,9 @@ def _read_script(
         """Yield the manifests of `kubectl -f PATH`. `recursive` is kubectl's flag -R."""
         input_paths.append(path)
         refuse_stdin_twice(input_paths)
-        for document in documents(path, max_bytes(sources), manifests=True):
-            if document.gap:  # the reason why the file was not read, such as encryption
-                raise KschedxError("unreadable-file", f"{document.name}: {document.gap}")
+        for document in load_documents(path, max_bytes(sources), manifests=True):
+            if document.skip_reason:  # the reason why the file was not read, such as encryption
+                raise KschedxError("unreadable-file", f"{document.name}: {document.skip_reason}")
             # Without -R, kubectl reads the files of a folder, but not those of its subfolders.
             is_top_level = not document.discovered or Path(document.name).parent == Path(path)
             if recursive or is_top_level:
@@ -183,14 +185,19 @@ def _read_script(
         refuse_stdin_twice(input_paths)
         content = sys.stdin.buffer.read(MAX_SCRIPT_BYTES + 1)  # one more byte reveals an excess
         require_size(len(content))
-        source = _decode_utf_8(in_utf_8(content, STDIN_NAME), STDIN_NAME)
+        source = _decode_utf_8(to_utf_8(content, STDIN_NAME), STDIN_NAME)
     elif len(words) == 1 and " " in words[0]:  # a whole script in quotes, such as "a && b"
         source = words[0]
     elif len(words) == 1 and Path(words[0]).suffix:  # a file name, such as runbook.sh
         raise UnreadableError("a script is read from standard input", "use kschedx try - < FILE")
     return read_script(
         source,
-        Readers(read_file, programs.kustomization, programs.helm, programs.kubectl_defaults),
+        Readers(
+            read_file,
+            programs.build_kustomization,
+            programs.read_helm_line,
+            programs.kubectl_defaults,
+        ),
         sources.context,
         sources.kubeconfig,
         given_variables(env, os.environ),

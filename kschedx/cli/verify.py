@@ -14,14 +14,14 @@ from kschedx.cli.options import (
     Output,
     OutputFormat,
     Sources,
-    with_groups,
+    with_option_groups,
 )
 from kschedx.cli.progress import progress_bar
-from kschedx.cli.reading import Input, read, require_nodes
+from kschedx.cli.reading import RequiredInput, read_cluster_and_setup, require_nodes
 from kschedx.cli.writing import write_report
 
 
-@with_groups
+@with_option_groups
 def verify(
     *,
     sources: Sources,
@@ -41,7 +41,9 @@ def verify(
       kschedx verify -n prod -f cluster.json
     """
     namespace = None if all_namespaces else namespace
-    snapshot, setup = read(sources, display, namespace=namespace, need=Input.PODS)
+    snapshot, setup = read_cluster_and_setup(
+        sources, display, namespace=namespace, need=RequiredInput.PODS
+    )
     # Files without nodes are accepted, but a denied permission to list nodes is an error.
     if "Node" in snapshot.unread:
         require_nodes(snapshot, sources)

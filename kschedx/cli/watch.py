@@ -20,17 +20,17 @@ from kschedx.cli.options import (
     Namespace,
     Sources,
     parse_duration_option,
-    with_groups,
+    with_option_groups,
 )
 from kschedx.cli.progress import progress_bar
-from kschedx.cli.reading import Events
+from kschedx.cli.reading import EventsToRead
 from kschedx.cli.rereading import Rereader
 
 if TYPE_CHECKING:
     from kschedx.output.reports.watch import WatchReport
 
 
-@with_groups
+@with_option_groups
 def watch(
     *,
     interval: Annotated[
@@ -81,7 +81,7 @@ def watch(
             watcher.refresh(quiet=display.quiet)
             server.start()
             if not display.quiet:
-                source = f"watching {printable(cluster.name)}\n" if cluster.live else ""
+                source = f"watching {printable(cluster.name)}\n" if cluster.is_live else ""
                 print(f"{source}metrics: {server.url}", file=sys.stderr, flush=True)  # noqa: T201
             while True:
                 time.sleep(interval_seconds)
@@ -115,7 +115,7 @@ class _Watcher:
 
         if self._report is None or self._cluster.changed:
             now = datetime.now(UTC)  # noqa: TID251 - this layer may ask the clock
-            snapshot, setup = self._cluster.read(events=Events.ASKED)
+            snapshot, setup = self._cluster.read(events=EventsToRead.ASKED)
             with progress_bar(sys.stderr, "explaining", quiet=quiet):
                 report = build_report(snapshot, setup, self._namespace, now, map_in_processes)
             for line in report.changes_since(self._report or WatchReport()):

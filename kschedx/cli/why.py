@@ -25,9 +25,9 @@ from kschedx.cli.options import (
     PageFormat,
     PageOutput,
     Sources,
-    with_groups,
+    with_option_groups,
 )
-from kschedx.cli.reading import Events, Input, read
+from kschedx.cli.reading import EventsToRead, RequiredInput, read_cluster_and_setup
 from kschedx.cli.writing import write_fix
 
 if TYPE_CHECKING:
@@ -39,7 +39,7 @@ _POD_WORDS: Final = ("pods", "pod", "po")
 """kubectl's names for the kind Pod. `kschedx why pods` asks about all Pending pods."""
 
 
-@with_groups
+@with_option_groups
 def why(
     target: Annotated[
         str | None,
@@ -120,18 +120,18 @@ def why(
     if fix is not None and output is PageFormat.HTML:
         raise UsageError("options-contradict", "--fix cannot be used with -o html")
     namespace = None if all_namespaces else namespace
-    snapshot, setup = read(
+    snapshot, setup = read_cluster_and_setup(
         sources,
         display,
         autoscaler,
         namespace=namespace,
         target=None if is_all_pods else target,
-        need=Input.PODS,
-        events=Events.ASKED,
+        need=RequiredInput.PODS,
+        events=EventsToRead.ASKED,
         with_head_start=True,
         takes_excerpts=True,
     )
-    from kschedx.answers.targets import may_name_group
+    from kschedx.answers.targets import may_name_volcano_group
     from kschedx.answers.why import WhyQuestion
     from kschedx.answers.why import why as build_report
     from kschedx.base.record import replace
@@ -159,7 +159,7 @@ def why(
             # Volcano's PodGroups and queues have reports of their own. The code for them is loaded
             # only if the target may be such an object, or a pod in a PodGroup.
             volcano_report = None
-            if may_name_group(snapshot, target):
+            if may_name_volcano_group(snapshot, target):
                 from kschedx.answers.pod_groups import why_group_or_queue
 
                 volcano_report = why_group_or_queue(snapshot, question, setup, on_progress)

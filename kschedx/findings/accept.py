@@ -55,7 +55,7 @@ class Acceptance(Record):
         kind, *namespace, object_name = parts
         return cls(code, ObjectName(kind, namespace[0] if namespace else "", object_name))
 
-    def names(self, name: ObjectName) -> bool:
+    def matches_object(self, name: ObjectName) -> bool:
         """Return whether this value names the object. A value without an object names none."""
         accepted = self.object
         if accepted is None or (accepted.namespace, accepted.name) != (name.namespace, name.name):
@@ -89,10 +89,10 @@ def is_accepted(issue: Issue, accepted: Sequence[Acceptance]) -> bool:
         return True
     if not issue.objects:
         return False
-    return all(any(value.names(name) for value in matching) for name in issue.objects)
+    return all(any(value.matches_object(name) for value in matching) for name in issue.objects)
 
 
-def not_accepted(assessment: Assessment, accepted: Sequence[Acceptance]) -> Assessment:
+def without_accepted(assessment: Assessment, accepted: Sequence[Acceptance]) -> Assessment:
     """Return the assessment without the risks and doubts that are accepted."""
     return Assessment(
         tuple(risk for risk in assessment.risks if not is_accepted(risk, accepted)),
@@ -100,7 +100,7 @@ def not_accepted(assessment: Assessment, accepted: Sequence[Acceptance]) -> Asse
     )
 
 
-def values_for(issues: Sequence[Issue]) -> list[str]:
+def accept_values_for(issues: Sequence[Issue]) -> list[str]:
     """Return the values of --accept that would accept these mild risks and doubts, for a hint.
 
     The values name the objects if there are only a few, and otherwise only the codes.

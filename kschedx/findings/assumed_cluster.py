@@ -27,7 +27,13 @@ from kschedx.model.api.pod import Affinity, Pod, PodSpec, PodStatus
 from kschedx.model.api.quantity import Quantity
 from kschedx.model.api.release import Release
 from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass, RuntimeClass
-from kschedx.model.api.selectors import IN, NodeSelectorTerm, Requirement, SelectorError, parse
+from kschedx.model.api.selectors import (
+    IN,
+    NodeSelectorTerm,
+    Requirement,
+    SelectorError,
+    parse_label_selector,
+)
 from kschedx.model.api.storage import PersistentVolumeClaim, PersistentVolumeClaimSpec, StorageClass
 from kschedx.model.cluster.claims import named_claims
 from kschedx.model.cluster.mutations.mutation import containers_of
@@ -86,7 +92,7 @@ def _versions_of(change: ManifestChange) -> list[Manifests]:
     return [manifests for manifests in (change.manifests, change.base) if manifests is not None]
 
 
-def own_clusters(
+def smaller_assumed_clusters(
     change: ManifestChange, cluster: Snapshot
 ) -> Iterator[tuple[Snapshot, set[ObjectName]]]:
     """Yield smaller assumed clusters, each with the workloads that should be checked in it too.
@@ -159,13 +165,18 @@ def _has_affinity_partner(pod: Pod, candidates: Iterable[Pod]) -> bool:
     if not affinity or not affinity.required:
         return False
     try:
-        selectors = [parse(term.label_selector or LabelSelector()) for term in affinity.required]
+        selectors = [
+            parse_label_selector(term.label_selector or LabelSelector())
+            for term in affinity.required
+        ]
         return any(all(s.matches(other.labels) for s in selectors) for other in candidates)
     except SelectorError:
         return False
 
 
-def with_base(cluster: Snapshot, base: Manifests, control_plane: ControlPlane) -> Snapshot:
+def with_base_installed(
+    cluster: Snapshot, base: Manifests, control_plane: ControlPlane
+) -> Snapshot:
     """Return the assumed cluster after a simulated apply of the base manifests."""
     plan = plan_apply(ManifestChange(base), cluster, control_plane.server)
     applied = ManifestApply.of(plan, control_plane).simulate()
@@ -180,7 +191,9 @@ def with_base(cluster: Snapshot, base: Manifests, control_plane: ControlPlane) -
     )
 
     # A Job with a short ttlSecondsAfterFinished is gone before the next change is applied.
-    finished_jobs = [target.item for target in plan.targets if is_soon_deleted(target.shown, base)]
+    finished_jobs = [
+        target.item for target in plan.targets if is_soon_deleted(target.shown_name, base)
+    ]
     after = without_pods_of(finished_jobs, after)
     for job in finished_jobs:
         after = after.without_object(type(job), key_of(job))
@@ -193,7 +206,7 @@ def with_base(cluster: Snapshot, base: Manifests, control_plane: ControlPlane) -
     return after.with_objects(with_annotation(item, RELEASE_NAME, "") for item in stored if item)
 
 
-def assumption(cluster: Snapshot) -> str:
+def describe_assumed_cluster(cluster: Snapshot) -> str:
     """Return the note that says what the cluster is assumed to be."""
     nodes = cluster.assumed_nodes
     zones = min(cluster.assumed_nodes, len(_USUAL_LABELS[ZONE]))
@@ -218,11 +231,11 @@ def _template_pods(change: ManifestChange, cluster: Snapshot) -> Iterator[tuple[
     for manifests in _versions_of(change):
         plan = plan_without_writes(manifests, cluster)
         # Pods also come from the custom resources of operators, and from hooks such as Helm's.
-        stages = (stage for resource in plan.resources for stage in resource.stages)
+        stages = (stage for resource in plan.resource_changes for stage in resource.stages)
         operator_targets = filter(None, (stage.change.target for stage in stages))
         targets = (*plan.targets, *operator_targets)
         named_items = (
-            *((target.shown, target.item) for target in targets),
+            *((target.shown_name, target.item) for target in targets),
             *((ObjectName.of(hook.item), hook.item) for hook in plan.manifests.hooks),
         )
         for name, item in named_items:

@@ -28,12 +28,20 @@ from kschedx.changes.detection.rollout_result import AssessedRollout
 from kschedx.changes.detection.suspects import STRATEGY
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, RiskOrigin
-from kschedx.changes.verdicts.risk import Doubt, Issue, Risk, RiskTopic, Verdict, located, origin_of
+from kschedx.changes.verdicts.risk import (
+    Doubt,
+    Issue,
+    Risk,
+    RiskTopic,
+    Verdict,
+    attribute_to_object,
+    origin_of,
+)
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.findings.fields import places_of, with_fields
 from kschedx.findings.findings import Finding, FindingSearch, worse_than
 from kschedx.findings.finished_jobs import seconds_until_deleted
-from kschedx.findings.rules import NOT_CHECKED, by_origin, finding_of, is_error
+from kschedx.findings.rules import NOT_CHECKED, finding_of, group_by_origin, is_error
 from kschedx.findings.unchecked_input import unchecked_input
 from kschedx.model.cluster.clock import format_duration
 from kschedx.model.cluster.references import ObjectName
@@ -76,7 +84,7 @@ def find(
     findings = [_doubt_if_job_may_be_gone(finding, plan) for finding in findings]
     findings = _with_variables_doubted(findings, manifests, _depends_on_field_value)
     findings = _with_variables_doubted(findings, plan.base, _is_refused_change)
-    return [*findings, *unchecked_input(plan.unchecked, analysis.placed_by_kueue)], applied
+    return [*findings, *unchecked_input(plan.unchecked, analysis.decided_by_kueue)], applied
 
 
 def _make_findings(
@@ -85,7 +93,7 @@ def _make_findings(
     """Return one finding for each group of risks or doubts that have the same origin."""
     issues = with_origins(result, applied)
     if not (with_fixes and any(issue.objects for issue in issues)):
-        return [finding_of(*group) for group in by_origin(issues)]
+        return [finding_of(*group) for group in group_by_origin(issues)]
     from kschedx.advice.problems.manifests import with_corrected_origins  # rarely needed
 
     # Look for mistakes in the manifests, such as a typo, whose correction removes an issue.
@@ -95,11 +103,11 @@ def _make_findings(
         id(issue): FindingSearch(shared_search, corrected)
         for issue, corrected in issues_with_corrections
     }
-    groups = by_origin(issue for issue, _ in issues_with_corrections)
+    groups = group_by_origin(issue for issue, _ in issues_with_corrections)
     return [replace(finding_of(*group), search=search_by_issue[id(group[0])]) for group in groups]
 
 
-def advised(finding: Finding, *, lacks_node: bool = False) -> Finding:
+def add_fixes(finding: Finding, *, lacks_node: bool = False) -> Finding:
     """Search for the finding's fixes, and return it with them.
 
     The result no longer holds the data from which the fixes were made. `lacks_node` says that an
@@ -190,7 +198,7 @@ def _as_doubt(finding: Finding, origin: RiskOrigin) -> Finding:
 
 def _depends_on_field_value(finding: Finding) -> bool:
     """Return whether the finding is an error that another value in the manifest may avoid."""
-    return finding.topic.stops_pods or _is_refused_change(finding)
+    return finding.topic.prevents_scheduling or _is_refused_change(finding)
 
 
 def _with_variables_doubted(
@@ -207,7 +215,7 @@ def _with_variables_doubted(
     if not any(b"${" in text for text in (*as_read.texts.values(), *as_read.rendered.values())):
         return findings  # a shortcut, since finding the fields takes a YAML parser
     # Only the fixes of a rollout show whether its strategy is the field at fault.
-    findings = [advised(f) if f.topic is RiskTopic.DEADLOCK else f for f in findings]
+    findings = [add_fixes(f) if f.topic is RiskTopic.DEADLOCK else f for f in findings]
     return [
         _doubt_if_field_has_variable(finding, with_field.field) if applies(finding) else finding
         for finding, with_field in zip(findings, with_fields(findings, manifests), strict=True)
@@ -226,7 +234,7 @@ def _doubt_if_field_has_variable(finding: Finding, field: ManifestField | None) 
     return _as_doubt(finding, RiskOrigin(name, headline, why, about="variable"))
 
 
-def merge_both_cases(
+def merge_removal_cases(
     keeping: Sequence[Finding], removing: Sequence[Finding], removals: UnknownRemovals
 ) -> list[Finding]:
     """Merge the findings of two checks that make opposite assumptions about removals.
@@ -279,7 +287,7 @@ def _errors_of_one_case(
         elif finding.object in failing_objects and finding.about != NEXT_ROLLOUT:
             yield replace(finding, headline=headline, cause=())  # the object fails either way
         else:
-            with_fixes = advised(finding)
+            with_fixes = add_fixes(finding)
             origin = RiskOrigin(
                 finding.object,
                 headline,
@@ -317,7 +325,7 @@ def compare_with_base(
 
     # The base's change of a workload may be refused only because the snapshot is older than the
     # base, so the same refusal counts as known. Any other refusal recurs with each change.
-    base_workloads = {target.shown for target in base_plan.targets}
+    base_workloads = {target.shown_name for target in base_plan.targets}
     workload_problems = {(f.object, f.label) for f in findings if f.object in base_workloads}
     base_findings = [
         finding
@@ -392,7 +400,7 @@ def _hiding_findings(
     whose manifest has changed. The third are the workloads that are already failing.
     """
     recurring_objects = {ObjectName.of(hook.item) for hook in manifests.hooks}
-    recurring_objects |= {target.shown for target in base.targets if target.overwrites}
+    recurring_objects |= {target.shown_name for target in base.targets if target.overwrites}
     base_objects = base.manifests.written
     changed_objects = {
         ObjectName.of(item)
@@ -423,13 +431,13 @@ def _errors_on_top_of_base(
     Return the errors that are not already in `findings`. Of a workload whose pods do not run, only
     refused changes count.
     """
-    not_running = {finding.object for finding in findings if finding.topic.stops_pods}
+    not_running = {finding.object for finding in findings if finding.topic.prevents_scheduling}
     created: dict[ObjectName, Target] = {}
     for target in applied_base.targets:
         is_missing = target.before is None and target.replaces is None
         # A Job that deletes itself is missing because it has run, not because the snapshot is old.
-        if is_missing and seconds_until_deleted(target.shown, change.base) is None:
-            created[target.shown] = target
+        if is_missing and seconds_until_deleted(target.shown_name, change.base) is None:
+            created[target.shown_name] = target
     if not created:
         return []
 
@@ -437,9 +445,9 @@ def _errors_on_top_of_base(
     left_out = (target for name, target in created.items() if name in applied_base.scenario.refused)
     cluster = applied_base.after.with_objects(workloads_of(left_out))
     plan = plan_apply(change, cluster, applied_base.control_plane.server, assume_removal=True)
-    updates = (target for target in plan.targets if target.shown in created)
+    updates = (target for target in plan.targets if target.shown_name in created)
     if not any(
-        update.refused or (update.change == CHANGED and update.shown not in not_running)
+        update.refused or (update.change == CHANGED and update.shown_name not in not_running)
         for update in updates
     ):
         return []
@@ -464,7 +472,7 @@ def with_origins(result: ChangeResult, applied: SimulatedApply) -> list[Issue]:
     apply writes nothing.
     """
     writes = applied.plan.sync.writes
-    changed_workloads = (target.shown for target in applied.changed)
+    changed_workloads = (target.shown_name for target in applied.changed)
     changed_objects = (name for name, write in writes.items() if not write.is_unchanged)
     fallback = next(chain(changed_workloads, changed_objects, writes), None)
 
@@ -472,17 +480,17 @@ def with_origins(result: ChangeResult, applied: SimulatedApply) -> list[Issue]:
     without_origin = Assessment.of_issues([issue for issue in result.issues if not issue.origin])
     for risk in without_origin.risks:
         if name := risk.workload or fallback:
-            owners = [target.owner for target in applied.plan.without_new_pods]
-            issues.append(located(risk, name, HarmByApply(applied, [risk], owners)))
+            owners = [target.owner for target in applied.plan.targets_without_new_pods]
+            issues.append(attribute_to_object(risk, name, HarmByApply(applied, [risk], owners)))
     if fallback:
-        issues += (located(doubt, fallback) for doubt in without_origin.doubts)
+        issues += (attribute_to_object(doubt, fallback) for doubt in without_origin.doubts)
     return [_in_terms_of_manifest(issue, applied) for issue in issues]
 
 
 def _in_terms_of_manifest(issue: Issue, applied: SimulatedApply) -> Issue:
     """Relate the issue's origin to what the manifest says: its replicas, and its own fields."""
     origin = origin_of(issue).with_rows()  # this sorts the rows, and limits their number
-    if (target := applied.by_name.get(origin.object)) is None:
+    if (target := applied.targets_by_name.get(origin.object)) is None:
         return issue.with_origin(origin)
     origin = _with_note_on_replicas(origin, issue.topic, target)
     if isinstance(issue, Risk):
@@ -492,18 +500,18 @@ def _in_terms_of_manifest(issue: Issue, applied: SimulatedApply) -> Issue:
 
 def _with_note_on_replicas(origin: RiskOrigin, topic: RiskTopic, target: Target) -> RiskOrigin:
     """Add a note if the workload was tested with an autoscaler's replicas, not the manifest's."""
-    depends_on_replicas = topic.stops_pods or topic.is_conditional
+    depends_on_replicas = topic.prevents_scheduling or topic.is_conditional
     # `dip` is set if the apply lowers the replicas until the autoscaler raises them again.
     is_next_rollout_with_dip = origin.about == NEXT_ROLLOUT and target.dip is not None
     if not target.is_autoscaled or not depends_on_replicas or is_next_rollout_with_dip:
         return origin
     assert target.scaling is not None
-    return origin.with_rows(Row(Label.NOTE, target.scaling.tested_with("it")))
+    return origin.with_rows(Row(Label.NOTE, target.scaling.describe_tested_replicas("it")))
 
 
 def _point_at_custom_resource(origin: RiskOrigin, applied: SimulatedApply) -> RiskOrigin:
     """Make a risk of an operator's pods point at the fields of its custom resource."""
-    for change in applied.plan.resources:
+    for change in applied.plan.resource_changes:
         if change.shown == origin.object and change.target is not None:
             pods = applied.for_new_pods.pods(change.target)
             # A resource can have several sets of pods. The first failing pod shows which to blame.

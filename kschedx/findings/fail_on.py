@@ -17,7 +17,7 @@ from kschedx.base.record import Record, replace
 from kschedx.base.words import join_all, printable
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.risk import ChangeOutcome, RiskCode, RiskTopic, Verdict
-from kschedx.findings.accept import Acceptance, is_accepted, not_accepted, values_for
+from kschedx.findings.accept import Acceptance, accept_values_for, is_accepted, without_accepted
 
 
 class FailOn(StrEnum):
@@ -32,7 +32,7 @@ class FailOn(StrEnum):
 HARM: Final = "harm"
 RISK: Final = "risk"
 UNSAFE: Final = "unsafe"
-VALUES: Final = (*FailOn, HARM, UNSAFE, RISK)
+FAIL_ON_VALUES: Final = (*FailOn, HARM, UNSAFE, RISK)
 """All values of --fail-on."""
 _STRICTEST_FIRST: Final = (FailOn.NOT_CHECKED, FailOn.WARNING)
 
@@ -80,7 +80,7 @@ class Strictness(Record):
 
         `harms` says whether other workloads lose Ready pods for good.
         """
-        unaccepted = not_accepted(assessment, self.accepted)
+        unaccepted = without_accepted(assessment, self.accepted)
         is_unsafe = unaccepted.verdict.rank <= Verdict.UNSAFE.rank
         # The three flags describe the worst issue. If that is accepted, they no longer count,
         # unless one of the remaining risks is unsafe too.
@@ -114,18 +114,18 @@ class Strictness(Record):
         if codes := dict.fromkeys(issue.code for issue in accepted_issues):
             yield f"note: accepted by --accept: {join_all(list(codes))}"
 
-        unaccepted = not_accepted(failing or Assessment(), self.accepted)
+        unaccepted = without_accepted(failing or Assessment(), self.accepted)
         is_mild = unaccepted.verdict in (Verdict.CAUTION, Verdict.NOT_CHECKED)
         # Input that was not rendered cannot be accepted.
         is_unrendered = any(doubt.topic is RiskTopic.NOT_RENDERED for doubt in unaccepted.doubts)
-        is_mistake = any(edit.corrects for fix in first_fixes for edit in fix.edits)
+        is_mistake = any(edit.corrects_misspelling for fix in first_fixes for edit in fix.edits)
         if not is_mild or is_unrendered or is_mistake:
             return
         if self.level is FailOn.NOT_CHECKED and not self.risk and unaccepted.doubts:
             # The command fails for the doubts, and not for mild risks.
-            values = values_for(unaccepted.doubts)
+            values = accept_values_for(unaccepted.doubts)
         else:
-            values = values_for(unaccepted.issues)
+            values = accept_values_for(unaccepted.issues)
         options = shlex.join(word for value in values for word in ("--accept", value))
         yield printable(f"hint: if that is intended, add {options}")
 

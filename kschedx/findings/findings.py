@@ -17,7 +17,7 @@ from kschedx.advice.fix import Fix, RejectedFix
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
-from kschedx.base.words import end_sentence
+from kschedx.base.words import as_sentence_unless_ended
 from kschedx.changes.deploy.target import WorkloadDifference
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.origin import RiskOrigin
@@ -31,7 +31,7 @@ from kschedx.replay.simulate.effect import LastingLoss, lasting_losses
 
 if TYPE_CHECKING:
     from kschedx.advice.problems.origin_search import OriginSearch
-    from kschedx.advice.remedies.corrections.corrected import Corrected
+    from kschedx.advice.remedies.corrections.corrected import CorrectionResult
 
 
 class Severity(StrEnum):
@@ -53,7 +53,7 @@ class CheckOutcome(StrEnum):
     PASSES = "passes"
 
 
-class InWords:
+class FindingTextMixin:
     """A mixin that derives the published text fields of a finding, or of a group of findings.
 
     The class that uses it must have `headline`, `label`, `rows`, `outlook`, `effects` and `fixes`.
@@ -74,7 +74,7 @@ class InWords:
             # The subject is the changed workload, and a bystander is any other that loses pods.
             if effect.is_serious and (effect.is_bystander or effect.is_subject):
                 rows.append(Row(Label.HARM, effect_sentence(effect)))
-        lines = (end_sentence(row.statement.text) for row in rows if not row.is_detail)
+        lines = (as_sentence_unless_ended(row.statement.text) for row in rows if not row.is_detail)
         return tuple(filter(None, (*lines, self.outlook)))
 
     @published
@@ -108,11 +108,11 @@ class FindingSearch(Record, eq=False):
 
     shared: OriginSearch
     """The simulations that the searches for all findings of one apply share."""
-    corrected: Corrected | None
+    corrected: CorrectionResult | None
     """The corrections that were tried, if a mistake in the manifests is the cause; else None."""
 
 
-class Finding(RiskOrigin, InWords, kw_only=True):
+class Finding(RiskOrigin, FindingTextMixin, kw_only=True):
     """A risk or a doubt that one object causes, with its rule and its place."""
 
     fixes: tuple[Fix, ...] = ()
@@ -211,7 +211,7 @@ class Checked(Record):
     """The way in which the manifest differs from the workload in the cluster."""
 
 
-def position(place: Source | None) -> str:
+def format_position(place: Source | None) -> str:
     """Format a place in a file, such as "web.yaml:12:1". Return "" if it is unknown."""
     if place is None:
         return ""

@@ -31,7 +31,7 @@ class CheckRule(Record):
     """A short title, for SARIF."""
     description: str
     """The text that describes the rule in the table of docs/ci.md."""
-    of_several: str = "have the same problem"
+    plural_predicate: str = "have the same problem"
     """The end of a headline about several objects, as in "3 objects are not checked"."""
 
 
@@ -42,7 +42,7 @@ RULES: Final = (
         Severity.ERROR,
         "Replicas that no node can take",
         "replicas that no node can run, together with everything else in the manifests",
-        of_several="would have pods without a node",
+        plural_predicate="would have pods without a node",
     ),
     CheckRule(
         "not-created",
@@ -52,7 +52,7 @@ RULES: Final = (
         "pods that the API server would reject: quota, LimitRange, Pod Security, missing "
         "PriorityClass, RuntimeClass or ServiceAccount, request above the limit, a reported "
         "refusal",
-        of_several="would have pods that cannot be created",
+        plural_predicate="would have pods that cannot be created",
     ),
     CheckRule(
         "never-starts",
@@ -62,7 +62,7 @@ RULES: Final = (
         "a pod that [a kubelet refuses](reference/verdicts.md#pods-that-cannot-start), such as one "
         "with the memory limit `512m`, or a broken provisioner or network plugin. An invalid image "
         "name and a missing ConfigMap, Secret or key are warnings",
-        of_several="would have containers that cannot start",
+        plural_predicate="would have containers that cannot start",
     ),
     CheckRule(
         "never-admitted",
@@ -71,7 +71,7 @@ RULES: Final = (
         "Workloads that their queue cannot admit",
         "a workload whose [queue of Kueue](batch-jobs.md#kueue) does not exist, "
         "or cannot admit it even when idle",
-        of_several="would not be admitted by Kueue",
+        plural_predicate="would not be admitted by Kueue",
     ),
     CheckRule(
         "invalid-manifest",
@@ -80,7 +80,7 @@ RULES: Final = (
         "A manifest with an invalid value or field",
         "an [invalid value](reference/manifests.md#invalid-values), such as `protocol: tcp`, a "
         "probe without a handler or a mount without a volume, or an unknown field that Flux drops",
-        of_several="are invalid",
+        plural_predicate="are invalid",
     ),
     CheckRule(
         "immutable-field",
@@ -96,7 +96,7 @@ RULES: Final = (
         Severity.ERROR,
         "An API version or a kind that is not served",
         "an [API version](reference/manifests.md#api-versions) or kind that is not served",
-        of_several="have an API version or a kind that is not served",
+        plural_predicate="have an API version or a kind that is not served",
     ),
     CheckRule(
         "field-conflict",
@@ -112,7 +112,7 @@ RULES: Final = (
         Severity.ERROR,
         "Pods that wait for a volume that they cannot use",
         "pods whose volume claim has no usable volume, or one that another node uses",
-        of_several="would have pods without a node",
+        plural_predicate="would have pods without a node",
     ),
     CheckRule(
         "not-rendered",
@@ -121,7 +121,7 @@ RULES: Final = (
         "A kustomization or Helm chart that was not rendered",
         "a kustomization or chart that cannot be rendered, an invalid file beside them, "
         "or a file with variables of Flux",
-        of_several="are not checked",
+        plural_predicate="are not checked",
     ),
     CheckRule(
         "rollout-deadlock",
@@ -154,7 +154,7 @@ RULES: Final = (
         "A workload that fails before and after the change",
         "a workload whose pods are refused, Pending or not Ready now, and that the change does "
         "not repair; also with `--base`",
-        of_several="are already failing",
+        plural_predicate="are already failing",
     ),
     CheckRule(
         "preempts",
@@ -170,7 +170,7 @@ RULES: Final = (
         "A Service that loses its endpoints",
         "a Service whose selector or named `targetPort` no longer matches its pods, or leads to "
         "another container",
-        of_several="would leave a Service without endpoints",
+        plural_predicate="would leave a Service without endpoints",
     ),
     CheckRule(
         "blocks-drain",
@@ -215,7 +215,7 @@ RULES: Final = (
         Severity.NOTE,
         "An apply that lowers the replicas of an autoscaler",
         "an apply that lowers [an autoscaler's replicas](check.md#autoscaled-replicas)",
-        of_several="would lose replicas",
+        plural_predicate="would lose replicas",
     ),
     CheckRule(
         "unknown-field",
@@ -225,7 +225,7 @@ RULES: Final = (
         "an [unknown field](reference/manifests.md#invalid-values), unless the deploy tool is "
         "known to refuse or drop it; with `--scheduler legacy`, also a field that the scheduler "
         "ignores",
-        of_several="have fields without effect",
+        plural_predicate="have fields without effect",
     ),
     CheckRule(
         "risk",
@@ -241,20 +241,20 @@ RULES: Final = (
         Severity.NOTE,
         "What could not be decided",
         "something that could not be checked, and why",
-        of_several="are not checked",
+        plural_predicate="are not checked",
     ),
 )
 """All rules, in the order in which SARIF and the docs list them."""
-RULE: Final = {rule.code: rule for rule in RULES}
+RULE_BY_CODE: Final = {rule.code: rule for rule in RULES}
 """The rules by their codes."""
 RULE_OF_TOPIC: Final = {rule.topic: rule for rule in RULES} | {
-    RiskTopic.UNFILLED_VALUE: RULE["never-starts"],
-    RiskTopic.DROPPED_FIELD: RULE["invalid-manifest"],
+    RiskTopic.UNFILLED_VALUE: RULE_BY_CODE["never-starts"],
+    RiskTopic.DROPPED_FIELD: RULE_BY_CODE["invalid-manifest"],
 }
 """The rule for each topic. Two topics have no rule of their own, and share that of another."""
 
 
-def by_origin(issues: Iterable[Issue]) -> list[list[Issue]]:
+def group_by_origin(issues: Iterable[Issue]) -> list[list[Issue]]:
     """Group the issues that have the same topic and origin. Each group becomes one finding.
 
     An issue's origin is the object of the manifests that causes it. Every issue must have one.
@@ -274,7 +274,7 @@ def finding_of(issue: Issue, *others: Issue) -> Finding:
     topic = issue.topic
     assert origin is not None
     is_plain_doubt = isinstance(issue, Doubt) and topic is RiskTopic.OTHER
-    rule = RULE[NOT_CHECKED] if is_plain_doubt else RULE_OF_TOPIC[topic]
+    rule = RULE_BY_CODE[NOT_CHECKED] if is_plain_doubt else RULE_OF_TOPIC[topic]
 
     at_most = None
     if origin.is_minor:
@@ -300,7 +300,7 @@ def finding_of(issue: Issue, *others: Issue) -> Finding:
 def is_error(finding: Finding) -> bool:
     """Return whether the finding is an error by its rule, whatever the user's settings say."""
     is_filled_in_later = finding.topic is RiskTopic.UNFILLED_VALUE
-    return RULE[finding.rule].severity is Severity.ERROR and not is_filled_in_later
+    return RULE_BY_CODE[finding.rule].severity is Severity.ERROR and not is_filled_in_later
 
 
 def outcome_of(finding: Finding) -> CheckOutcome:

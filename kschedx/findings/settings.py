@@ -12,9 +12,9 @@ from kschedx.base.errors import KschedxError, UsageError
 from kschedx.base.record import Record, field, replace
 from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.findings.accept import Acceptance
-from kschedx.findings.fail_on import VALUES, Strictness
+from kschedx.findings.fail_on import FAIL_ON_VALUES, Strictness
 from kschedx.findings.findings import Finding, Severity
-from kschedx.findings.rules import RULE
+from kschedx.findings.rules import RULE_BY_CODE
 from kschedx.model.snapshot.files.exclusions import Exclusions
 
 FILE: Final = ".kschedx.yaml"
@@ -54,7 +54,7 @@ class CheckSettings(Record):
         for finding in findings:
             if finding.rule in self.disabled:
                 continue
-            default_severity = finding.at_most or RULE[finding.rule].severity
+            default_severity = finding.at_most or RULE_BY_CODE[finding.rule].severity
             severity = self.severities.get(finding.rule, default_severity)
             enabled.append(replace(finding, severity=severity))
         return enabled
@@ -130,9 +130,9 @@ def _parse_fail_on(written: Any, name: str) -> Strictness:
     """Parse one value of failOn, or a list of them. Raises KschedxError for an unknown one."""
     values = written if isinstance(written, list) else [written]
     for value in values:
-        if value not in VALUES:
+        if value not in FAIL_ON_VALUES:
             raise _invalid_settings(
-                name, f"check.failOn is {value!r}, not one of {', '.join(VALUES)}"
+                name, f"check.failOn is {value!r}, not one of {', '.join(FAIL_ON_VALUES)}"
             )
     return Strictness.of(values)
 
@@ -162,13 +162,13 @@ def _parse_level(text: str, place: str, error: type[KschedxError] = KschedxError
 
 def _parse_rule_code(text: str, place: str, error: type[KschedxError] = KschedxError) -> str:
     """Return `text` if it is the code of a rule, or raise `error` with `place` in the message."""
-    if text in RULE:
+    if text in RULE_BY_CODE:
         return text
-    similar_codes = closest_names(text, RULE, 1)
+    similar_codes = closest_names(text, RULE_BY_CODE, 1)
     raise error(
         "no-such-rule",
         f"{place}: unknown rule {text!r}",
-        hint=did_you_mean(similar_codes) or f"rules: {', '.join(RULE)}",
+        hint=did_you_mean(similar_codes) or f"rules: {', '.join(RULE_BY_CODE)}",
     )
 
 

@@ -11,12 +11,12 @@ from typing import Final
 from kschedx.base.record import replace
 from kschedx.base.words import capitalized
 from kschedx.changes.deploy.manifests.plan import MUST_BE_RENDERED, UncheckedInput
-from kschedx.changes.detection.new_pods.unknowns import OF_RESOURCE, not_checked
+from kschedx.changes.detection.new_pods.unknowns import ABOUT_CUSTOM_RESOURCE, not_checked_origin
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode, RiskTopic
 from kschedx.findings.findings import Finding
 from kschedx.findings.rules import finding_of
-from kschedx.model.cluster.printed_commands import check_output_of
+from kschedx.model.cluster.printed_commands import pipe_into_check_command
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.snapshot import Source
 
@@ -36,8 +36,8 @@ def unchecked_input(unchecked: UncheckedInput, judged: Collection[ObjectName]) -
     """
     for item in unchecked.unrendered:
         name = ObjectName(item.tool, "", item.folder)
-        origin = not_checked(name, item.why or MUST_BE_RENDERED, "")
-        finding = _finding_on_input(_not_rendered_doubt(origin), item.source, item.arguments)
+        origin = not_checked_origin(name, item.why or MUST_BE_RENDERED, "")
+        finding = _finding_on_input(_not_rendered_doubt(origin), item.source, item.render_command)
         if item.why.endswith("does not exist"):
             finding = _with_fix(finding, _FIX_FOR_MISSING_PATH, "the finding goes away")
         elif item.hint:
@@ -56,26 +56,28 @@ def unchecked_input(unchecked: UncheckedInput, judged: Collection[ObjectName]) -
 
     for skipped in unchecked.skipped:
         name = ObjectName(skipped.kind, skipped.namespace, skipped.name)
-        doubt = Doubt.of(not_checked(name, skipped.why, "skipped"), DoubtCode.NOT_READ)
+        doubt = Doubt.of(not_checked_origin(name, skipped.why, "skipped"), DoubtCode.NOT_READ)
         yield _finding_on_input(doubt, skipped.source, skipped.arguments)
 
     for resource in unchecked.custom_resources:
         name = ObjectName(resource.kind, resource.namespace, resource.name)
         if name in judged:
             continue
-        if resource.renderer:
+        if resource.render_command:
             why = MUST_BE_RENDERED
         else:
             why = _REASON_BY_KIND.get(resource.kind, _CREATED_BY_OPERATOR)
-        doubt = Doubt.of(not_checked(name, why, OF_RESOURCE), DoubtCode.CUSTOM_RESOURCE)
-        yield _finding_on_input(doubt, resource.source, resource.renderer)
+        doubt = Doubt.of(
+            not_checked_origin(name, why, ABOUT_CUSTOM_RESOURCE), DoubtCode.CUSTOM_RESOURCE
+        )
+        yield _finding_on_input(doubt, resource.source, resource.render_command)
 
 
 def _with_fix(finding: Finding, action: str, result: str) -> Finding:
     """Return the finding with one manual fix: what to do, and what that achieves."""
-    from kschedx.advice.pipeline import only_fix  # slow, and rarely needed
+    from kschedx.advice.pipeline import single_manual_fix  # slow, and rarely needed
 
-    return replace(finding, fixes=(only_fix(action, result),))
+    return replace(finding, fixes=(single_manual_fix(action, result),))
 
 
 def _not_rendered_doubt(origin: RiskOrigin) -> Doubt:
@@ -89,5 +91,5 @@ def _finding_on_input(doubt: Doubt, place: Source | None, renderer: Sequence[str
     `renderer` is the command that would render that input, such as `helm template`; empty if there
     is none. The finding then suggests piping its output into `kschedx check`.
     """
-    command = check_output_of(renderer) if renderer else ""
+    command = pipe_into_check_command(renderer) if renderer else ""
     return replace(finding_of(doubt), place=place, command=command, about_input=True)

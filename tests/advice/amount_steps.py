@@ -35,16 +35,19 @@ def below(resource: str, value: int) -> list[int]:
 @singledispatch
 def one_step_less(edit: Edit, wording: Wording) -> Iterator[Edit]:
     """Yield the edit with one step less, once for each of its amounts."""
-    yield from list(edit.milder())[-1:]
+    yield from list(edit.milder_versions())[-1:]
 
 
 @one_step_less.register
 def _nodes(edit: AddNode, wording: Wording) -> Iterator[Edit]:
     """Sizes of nodes are whole cores, Gi or devices."""
-    yield from edit.milder()[-1:]
-    for name, size in edit.room:
+    yield from edit.milder_versions()[-1:]
+    for name, size in edit.larger_resources:
         step = 1000 if name == CPU else GI if unit(name) == "bytes" else 1
-        yield replace(edit, room=tuple((dict(edit.room) | {name: size - step}).items()))
+        yield replace(
+            edit,
+            larger_resources=tuple((dict(edit.larger_resources) | {name: size - step}).items()),
+        )
 
 
 @one_step_less.register
@@ -58,7 +61,7 @@ def _node_pool(edit: RaiseNodePoolLimit, wording: Wording) -> Iterator[Edit]:
 @one_step_less.register
 def _quota(edit: RaiseQuota, wording: Wording) -> Iterator[Edit]:
     """The next rollout is a part of the goal."""
-    yield from (each for each in edit.milder()[-1:] if each.after >= edit.for_rollout)
+    yield from (each for each in edit.milder_versions()[-1:] if each.after >= edit.for_rollout)
 
 
 @one_step_less.register

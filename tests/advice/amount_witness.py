@@ -14,7 +14,7 @@ from kschedx.advice.remedies.queues.kueue_changes import QueueingChange
 from kschedx.advice.remedies.queues.pod_groups import GroupSolver
 from kschedx.advice.remedies.refusal_search import RefusalSolver
 from kschedx.advice.trials.goal import Goal
-from kschedx.advice.trials.outcomes import Outcomes
+from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.wording import fixes as advice
 from kschedx.base.record import replace
 from kschedx.model.api.pod import Pod
@@ -76,7 +76,7 @@ class Witness:
 
         with (
             noting(advice, "_of_edits", worded),
-            noting(Outcomes, "of", of_pod),
+            noting(OutcomeSimulator, "of", of_pod),
             noting(Goal, "tested", of_change),
             noting(RefusalSolver, "_tested", of_refusal),
             noting(GroupSolver, "_session_with", of_gang),
@@ -102,12 +102,12 @@ def key(edits):
 
     New nodes become a group's minimum only afterwards. Kueue's edits have no hash.
     """
-    plain = (replace(e, by_minimum=False) if isinstance(e, AddNode) else e for e in edits)
+    plain = (replace(e, needs_higher_minimum=False) if isinstance(e, AddNode) else e for e in edits)
     return tuple(edit.message if isinstance(edit, QueueingChange) else edit for edit in plain)
 
 
 def code_of(edit):
-    return edit.made.code if isinstance(edit, QueueingChange) else edit.code
+    return edit.instructions.code if isinstance(edit, QueueingChange) else edit.code
 
 
 def is_gang(outcome):

@@ -33,7 +33,7 @@ from kschedx.advice.edits.resources import InitStepsFirst, LowerRequest
 from kschedx.advice.edits.workloads import ReduceReplicas
 from kschedx.advice.fix import Fix, Fixes
 from kschedx.advice.harm import forbidden_reason, may_stop_serving, prices_of
-from kschedx.advice.remedies.label_node import missing_labels
+from kschedx.advice.remedies.label_node import missing_label_edits
 from kschedx.advice.remedies.node_search.usable_nodes import UsableNodes
 from kschedx.advice.remedies.relax_spread import RaiseMaxSkew, SpreadIfPossible
 from kschedx.model.api.quantity import scheduler_amount
@@ -178,9 +178,9 @@ def _otherwise_placed(name: str, held: Objects, move: MovePod) -> Iterator[str]:
         node.setdefault("spec", {})["unschedulable"] = True
     del pod["spec"]["nodeName"]
     pod["status"] = {"phase": "Pending"}
-    if move.place not in (got := _verdict(held, move.pod).get("selected") or []):
+    if move.new_node not in (got := _verdict(held, move.pod).get("selected") or []):
         yield f"{name}: it gets {got}"
-    held.place(pod, move.place)
+    held.place(pod, move.new_node)
     for node in nodes:
         del node["spec"]["unschedulable"]
 
@@ -249,7 +249,7 @@ def _of_labels(asked: Asked) -> Iterator[Edit]:
     if spec.affinity is not None and spec.affinity.pod_affinity is not None:
         keys |= {term.topology_key for term in spec.affinity.pod_affinity.required}
     for key in sorted(keys):
-        yield from missing_labels(key, asked.cluster)
+        yield from missing_label_edits(key, asked.cluster)
 
 
 def _of_node(asked: Asked, node: NodeView) -> Iterator[Edit]:
@@ -271,7 +271,9 @@ def _of_node(asked: Asked, node: NodeView) -> Iterator[Edit]:
     keys = {taint.key for taint in node.node.spec.taints if not taint.key.startswith(_TROUBLE)}
     if keys and keys.isdisjoint(CONTROL_PLANE):  # nobody copies a control plane to get a worker
         yield AddNode(node.name, *size, untainted=True)
-    yield AddNode(node.name, *size, room=tuple(sorted(asked.view.spec_requests.items())))
+    yield AddNode(
+        node.name, *size, larger_resources=tuple(sorted(asked.view.spec_requests.items()))
+    )
 
 
 def _of_taints(node: NodeView) -> Iterator[Edit]:

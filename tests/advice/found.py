@@ -2,7 +2,7 @@
 
 from kschedx.advice.fix import Fix, Fixes
 from kschedx.advice.pipeline import advise
-from kschedx.advice.problems.edit_problem import SolvedProblem
+from kschedx.advice.problems.edit_problem import SolverProblem
 from kschedx.advice.remedies.node_search.search import Hints, solve_pod, solve_pod_further
 from kschedx.advice.wording.fixes import wording_for
 from kschedx.diagnosis.explain.evidence import Evidence
@@ -46,4 +46,4 @@ def fixes_for_pod(
             )
         return found
 
-    return advise(SolvedProblem(solve, wording_for(attempt.pod.pod, cluster)))
+    return advise(SolverProblem(solve, wording_for(attempt.pod.pod, cluster)))

@@ -74,7 +74,7 @@ class Objects:
         return [item for item in self.objects if item["kind"] == kind]
 
     def _add_node(self, edit: AddNode) -> None:
-        node = copy.deepcopy(self.find("Node", edit.like))
+        node = copy.deepcopy(self.find("Node", edit.copied_node))
         node["metadata"]["name"] = edit.name
         node["spec"].pop("unschedulable", None)
         taints = node["spec"].pop("taints", [])
@@ -83,7 +83,7 @@ class Objects:
         if "kubernetes.io/hostname" in labels:
             labels["kubernetes.io/hostname"] = edit.name
         labels |= dict(edit.labels)
-        for resource, room in edit.room:
+        for resource, room in edit.larger_resources:
             for side in ("capacity", "allocatable"):
                 node["status"].setdefault(side, {})[resource] = (
                     f"{room}m" if resource == "cpu" else str(room)
@@ -95,7 +95,7 @@ class Objects:
     def _provide(self, edit: ProvideClaim) -> None:
         """By its command where there is one, else by hand: the claim is made, or made again."""
         namespace, _, name = edit.claim.partition("/")
-        if edit.former is None:
+        if edit.former_class is None:
             meta = {"apiVersion": "v1", "kind": "PersistentVolumeClaim"}
             resources = {"requests": {"storage": "1Gi"}}
             spec = {"accessModes": ["ReadWriteOnce"], "resources": resources}

@@ -106,8 +106,8 @@ def test_higher_quota_has_room_for_the_next_rollout():
 def test_only_a_card_without_fixes_gets_a_check_of_its_own():
     check, fix = checks.node_state("n1"), Fix.of(Candidate.of_manual_step(ManualStep("Repair n1")))
 
-    assert Fixes().or_check(check).check[0].lines == ("kubectl describe node n1",)
-    assert Fixes((fix,)).or_check(check).check == ()
+    assert Fixes().with_check_if_empty(check).check[0].lines == ("kubectl describe node n1",)
+    assert Fixes((fix,)).with_check_if_empty(check).check == ()
 
 
 def test_name_that_looks_like_an_option_gets_no_check():

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from kschedx.advice.kubectl.diffs import diff_of
-from kschedx.model.api.json_patch import patched
+from kschedx.model.api.json_patch import patched_document
 from kschedx.model.snapshot.files.yaml_values import read_value
 
 A, B = {"name": "a", "resources": {"requests": {"cpu": "2"}}}, {"name": "b"}
@@ -60,5 +60,7 @@ def test_yaml_reads_an_added_text_as_that_text(tmp_path: Path, text: str) -> Non
 
 
 def test_patch_of_a_missing_field_gives_no_document() -> None:
-    assert patched({"a": [1]}, [{"op": "add", "path": "/a/-", "value": 2}]) == {"a": [1, 2]}
-    assert patched({"a": [1]}, [{"op": "remove", "path": "/b/0"}]) is None
+    assert patched_document({"a": [1]}, [{"op": "add", "path": "/a/-", "value": 2}]) == {
+        "a": [1, 2]
+    }
+    assert patched_document({"a": [1]}, [{"op": "remove", "path": "/b/0"}]) is None

@@ -10,9 +10,9 @@ import pytest
 
 from kschedx.advice import pipeline
 from kschedx.advice.candidate import Candidate
-from kschedx.advice.cut import order_and_cut
+from kschedx.advice.cut import order_and_fill_card
 from kschedx.advice.edits.manual import ManualStep
-from kschedx.advice.edits.move_price import Price
+from kschedx.advice.edits.move_price import MovePrice
 from kschedx.advice.edits.moves import MovePod
 from kschedx.advice.edits.nodes import LabelNode, Uncordon
 from kschedx.advice.edits.priority import RaisePriority
@@ -107,15 +107,15 @@ def full_cluster_of_51_nodes():
 class RacyProblem(ManualProblem):
     """A problem whose strategy fails in another order of events."""
 
-    def holds(self, candidate, place):
+    def works_in_all_orders(self, candidate, place):
         return candidate.edits != STRATEGY.edits
 
 
 STRATEGY = Candidate((SetStrategy("default/web", 0, 1),))
 HIGHER_LIMIT = replace(option(RemedyKind.RAISE_LIMIT), repairs_cause=True)
 CHAIN = (
-    MovePod("default/on-b", "b", "c", Price.HARMLESS),
-    MovePod("default/on-a", "a", "b", Price.HARMLESS),
+    MovePod("default/on-b", "b", "c", MovePrice.HARMLESS),
+    MovePod("default/on-a", "a", "b", MovePrice.HARMLESS),
 )
 LOOK = Candidate.of_manual_step(ManualStep("Look at the pods", changes=False))
 
@@ -205,7 +205,7 @@ CASES = {
 
 
 def _cut_without_other_orders(candidates, review, _holds):
-    return order_and_cut(candidates, review, lambda *_: True)
+    return order_and_fill_card(candidates, review, lambda *_: True)
 
 
 def _accept_every_trial(solver, trial, *_):
@@ -219,7 +219,7 @@ REMOVALS = {
     "only-moves-a-pod": {f"{IDLE_SEARCH}.UnusedRoom._only_moves_a_pod": lambda *_: False},
     "too-costly": {f"{NODE_SEARCH}.MAX_NODES": 1000},
     "does-not-help": {f"{SEARCH}._replayed": _accept_every_trial},
-    "other-order": {"kschedx.advice.pipeline.order_and_cut": _cut_without_other_orders},
+    "other-order": {"kschedx.advice.pipeline.order_and_fill_card": _cut_without_other_orders},
     "no-better": {
         f"{SEARCH}._is_pointless": lambda *_: False,
         f"{SEARCH}._is_redundant": lambda *_: False,

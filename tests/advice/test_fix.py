@@ -15,7 +15,7 @@ from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.fix import Fix, Fixes
 from kschedx.advice.prices import with_price
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.wording.fixes import word_candidate, wording_for
+from kschedx.advice.wording.fixes import describe_candidate, wording_for
 from kschedx.base.record import replace
 from kschedx.diagnosis.rows.row import Label
 from kschedx.model.api.node import Taint
@@ -46,7 +46,7 @@ class Unworded(KeyedEdit):
     remedy: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
 
     @property
-    def ask(self) -> str:
+    def approver(self) -> str:
         return "the owner of a"
 
     def message_in(self, namespace: str) -> str:
@@ -56,9 +56,9 @@ class Unworded(KeyedEdit):
 
 def in_words(fixes: Fixes) -> Fixes:
     wording = wording_for(POD, CLUSTER)
-    items = tuple(word_candidate(with_price(each, wording), wording) for each in fixes.items)
+    items = tuple(describe_candidate(with_price(each, wording), wording) for each in fixes.items)
     return replace(
-        fixes, items=items, avoid=tuple(word_candidate(each, wording) for each in fixes.avoid)
+        fixes, items=items, avoid=tuple(describe_candidate(each, wording) for each in fixes.avoid)
     )
 
 

@@ -9,8 +9,8 @@ import pytest
 
 from kschedx.advice.edits.edit import Wording
 from kschedx.advice.edits.placement import AddToleration
-from kschedx.advice.kubectl.shell import in_sequence, pasted_lines
-from kschedx.advice.prices import restart_of
+from kschedx.advice.kubectl.shell import chain_commands, pasted_lines
+from kschedx.advice.prices import estimate_restart
 from kschedx.model.api.node import Taint
 from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.api.workloads.deployment import Deployment
@@ -55,7 +55,7 @@ def test_template_change_restarts_as_many_pods_as_the_strategy_allows(
     pods = [pod(f"web-{n}", node="n1" if n else "", metadata=owner) for n in range(running + 1)]
     wording = Wording(cluster(node(), workload, replica_set, *pods), "default", pods[0], "web")
 
-    restart = restart_of([AddToleration(Taint("a", "", "NoSchedule"))], wording)
+    restart = estimate_restart([AddToleration(Taint("a", "", "NoSchedule"))], wording)
 
     assert (restart.starts_rollout, restart.dip and restart.dip.lowest) == (starts, lowest)
 
@@ -112,7 +112,7 @@ def test_screen_has_the_reach_and_the_commands_of_each_fix(name: str) -> None:
             if shares_its_patch(step, fix):
                 assert (step["target"]["name"] in in_full, bool(whole.commands)) == (True, True)
             elif step["command"]:
-                lines = pasted_lines(in_sequence([step["command"]]))
+                lines = pasted_lines(chain_commands([step["command"]]))
                 assert flat(" ".join(lines)) in in_full
         if not any(step["command"] for step in fix["steps"]):
             assert all(flat(line) in in_full for diff in fix["diffs"] for line in diff["lines"])

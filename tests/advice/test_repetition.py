@@ -10,7 +10,7 @@ from kschedx.advice.edits.moves import HoldPods
 from kschedx.advice.lasting_fix import with_repetitions
 from kschedx.advice.repetition import Occasion, Repetition
 from kschedx.advice.trials.facts import ProblemFacts
-from kschedx.advice.trials.outcomes import Outcomes
+from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.answers.setup import control_plane_of
 from kschedx.model.api.pod import Pod
 from tests.questions import ask
@@ -84,7 +84,7 @@ def test_released_pods_preempt_again_if_they_outrank_the_pod(priority, occasion)
     big = deployment("big", "3", "a", priority=priority)
     snapshot = cluster(node("a"), big, deployment("web", "3", ""))
     plane, held = control_plane_of(choice(), snapshot), ("default/big-old-0",)
-    outcomes = Outcomes(plane, plane.initial_state(snapshot).cluster)
+    outcomes = OutcomeSimulator(plane, plane.initial_state(snapshot).cluster)
 
     found = outcomes.repeat((HoldPods(held, running=held),), snapshot.all(Pod)["default/web-old-0"])
 

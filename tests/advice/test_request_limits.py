@@ -3,7 +3,7 @@
 import pytest
 
 from kschedx.advice.edits.resources import LowerRequest
-from kschedx.advice.trials.request_limits import limit_rows
+from kschedx.advice.trials.request_limits import highest_request_rows
 from kschedx.base.record import replace
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.views import ClusterView
@@ -21,6 +21,6 @@ def test_request_that_replaces_a_default_gets_no_second_limit(cut, expected):
     cluster = ClusterView.of(stored, setup().scheduler.accounting)
     (wanted,) = stored.all(Pod).values()
 
-    rows = limit_rows((cut,), lambda edits: edits[0].after <= 2930, wanted, cluster)
+    rows = highest_request_rows((cut,), lambda edits: edits[0].after <= 2930, wanted, cluster)
 
     assert [row.text for row in rows] == expected

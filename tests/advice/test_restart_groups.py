@@ -9,7 +9,7 @@ from kschedx.advice.edits.deletions import DeletePods
 from kschedx.advice.harm import prices_of
 from kschedx.diagnosis.rows.row import Label
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.restart_groups import stopped_with
+from kschedx.model.cluster.restart_groups import pods_stopped_with
 from tests.advice.found import texts
 from tests.advice.operated import why
 from tests.advice.restart_groups import ANNOTATION, crowded, groups
@@ -23,7 +23,7 @@ AFTER_START = "RecreateGroupAfterStart"
 
 
 def stopped(objects: list[Raw], name: str) -> dict[str, bool]:
-    found = stopped_with([f"default/{name}"], cluster(objects))
+    found = pods_stopped_with([f"default/{name}"], cluster(objects))
     return {key.removeprefix("default/"): certain for key, certain in found.items()}
 
 

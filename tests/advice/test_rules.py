@@ -7,16 +7,16 @@ import pytest
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.corrections import CorrectValue, RestoreValue
 from kschedx.advice.edits.manual import ManualStep
-from kschedx.advice.edits.move_price import Price
+from kschedx.advice.edits.move_price import MovePrice
 from kschedx.advice.edits.moves import MovePod
 from kschedx.advice.edits.nodes import LabelNode
 from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.edits.rollback import ScaleBack
 from kschedx.advice.edits.workloads import RaiseQuota, SetStrategy
-from kschedx.advice.order import in_order
+from kschedx.advice.order import sort_candidates
 from kschedx.advice.remedy_kinds import RemedyKind as Kind
-from kschedx.advice.rules import FIX_RULES, REASONS
+from kschedx.advice.rules import FIX_RULES, REASON_BY_RULE
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.review import Review
 from kschedx.base.record import replace
@@ -75,27 +75,27 @@ PREFERRED = {
 
 @pytest.mark.parametrize(("problem", "first", "second"), PREFERRED.values(), ids=PREFERRED)
 def test_rule_of_order_holds_only_for_its_problem(problem, first, second):
-    assert in_order([second, first], problem) == [first, second]
-    assert in_order([first, second], PLAIN) == [second, first]
+    assert sort_candidates([second, first], problem) == [first, second]
+    assert sort_candidates([first, second], PLAIN) == [second, first]
 
 
 @pytest.mark.parametrize("kind", [Kind.REPAIR_COMPONENT, Kind.CORRECT_VALUE, Kind.WAIT])
 def test_preferred_fix_passes_no_repair(kind):
     repair = option(kind)
 
-    assert in_order([POOL, PRIORITY, repair], taken_by(TAKER)) == [repair, PRIORITY, POOL]
+    assert sort_candidates([POOL, PRIORITY, repair], taken_by(TAKER)) == [repair, PRIORITY, POOL]
 
 
 def test_quota_that_blocks_the_surge_comes_before_the_strategy():
     quota = Candidate((RaiseQuota("default/team", "pods", 2, 3, 1),))
 
-    assert in_order([STRATEGY, quota], SURGE) == [quota, STRATEGY]
+    assert sort_candidates([STRATEGY, quota], SURGE) == [quota, STRATEGY]
 
 
 def test_new_class_that_outbids_the_culprit_is_not_first():
     taker = replace(TAKER, spec=replace(TAKER.spec, priority=10, priority_class_name="batch"))
 
-    assert in_order([PRIORITY, POOL], taken_by(taker)) == [POOL, PRIORITY]
+    assert sort_candidates([PRIORITY, POOL], taken_by(taker)) == [POOL, PRIORITY]
 
 
 def rule_against(candidate, problem=PLAIN, beside=()):
@@ -173,12 +173,13 @@ def cut(to, **facts):
 
 
 def moves(*ways):
-    return Candidate(tuple(MovePod(f"default/on-{a}", a, b, Price.HARMLESS) for a, b in ways))
+    return Candidate(tuple(MovePod(f"default/on-{a}", a, b, MovePrice.HARMLESS) for a, b in ways))
 
 
 OVER_QUOTA = replace(PLAIN, exceeds_quota=True)
 RAISED = replace(
-    OVER_QUOTA, before_change=workload(cluster(deployment("web", "2")), "deploy/web").template
+    OVER_QUOTA,
+    template_before_change=workload(cluster(deployment("web", "2")), "deploy/web").template,
 )
 REMEDIES = {
     "slight cut": (cut(3000), OVER_QUOTA, ""),
@@ -227,9 +228,9 @@ def test_loser_names_its_rule_in_json_and_in_the_details(tmp_path):
     rules = {each["rule"] for each in (*fixes["items"], *fixes["rejected"])} - {""}
     assert "priority-not-called-for" in rules
     for rule in rules:
-        assert f"{REASONS[rule]} [{rule}]" in " ".join(details.split())
+        assert f"{REASON_BY_RULE[rule]} [{rule}]" in " ".join(details.split())
         assert f"[{rule}]" not in short
 
 
 def test_each_rule_has_its_own_name():
-    assert len(REASONS) == len(FIX_RULES)
+    assert len(REASON_BY_RULE) == len(FIX_RULES)

@@ -7,7 +7,12 @@ import pytest
 
 from kschedx.advice.commands.run_rows import command_rows, script
 from kschedx.advice.edits.edit import Step
-from kschedx.advice.kubectl.shell import pasted_lines, script_lines, with_cleanup, with_options
+from kschedx.advice.kubectl.shell import (
+    pasted_lines,
+    script_lines,
+    with_cleanup,
+    with_cluster_options,
+)
 from kschedx.diagnosis.rows.row import Label
 from tests.questions import ask
 from tests.replay.simulate.clusters import deployment, node, spec
@@ -71,7 +76,7 @@ def test_step_for_a_person_ends_the_row_and_holds_back_the_rest_of_a_script():
     ],
 )
 def test_each_program_gets_the_options_in_its_own_spelling(command, option, aimed):
-    assert with_options(command, [(option, "prod")]) == aimed
+    assert with_cluster_options(command, [(option, "prod")]) == aimed
 
 
 def fixes_for(items, tmp_path):

@@ -23,7 +23,7 @@ class Table(Solver[Trial]):
         self.replayed.append((trial.edits, trial.depth))
         return self.outcomes.get(trial.edits, Candidate(trial.edits))
 
-    def is_first(self, fix):
+    def can_come_first(self, fix):
         return fix.edits == (A,)
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kschedx.base.words import best_names
+from kschedx.base.words import join_best_node_names
 from tests.diagnosis.explain.custom_kinds import explained, said
 from tests.replay.simulate.clusters import node, pod
 
@@ -18,8 +18,8 @@ def test_count_of_fitting_nodes_includes_those_with_a_lower_score() -> None:
 
 
 def test_count_is_a_minimum_if_only_the_best_nodes_are_known() -> None:
-    assert best_names(list("abcde")) == "a, b or at least 3 other nodes"
-    assert best_names(list("ab")) == "a or b"
+    assert join_best_node_names(list("abcde")) == "a, b or at least 3 other nodes"
+    assert join_best_node_names(list("ab")) == "a or b"
 
 
 @pytest.mark.parametrize(("capacity", "shown"), [("1500m", "1500m"), ("4", "4"), ("", "2")])

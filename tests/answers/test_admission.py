@@ -9,8 +9,8 @@ import shlex
 
 import pytest
 
-from kschedx.diagnosis.explain.kueue.clauses import gap
-from kschedx.model.api.json_patch import patched
+from kschedx.diagnosis.explain.kueue.clauses import describe_gap
+from kschedx.model.api.json_patch import patched_document
 from kschedx.model.snapshot.files.yaml_values import read_value
 from kschedx.replay.kueue.results import KueueGap, UncheckedPart
 from tests.case_files import KUEUE_CASES as CASES
@@ -85,7 +85,7 @@ def run_command(command, items):
     elif "--type=merge" in words:
         item.update(merged(item, json.loads(words[-1])))
     else:
-        item.update(patched(item, json.loads(words[-1])))
+        item.update(patched_document(item, json.loads(words[-1])))
     for workload in (i for i in items if i["kind"] == "Workload" and kind == "job"):
         if workload["metadata"]["ownerReferences"][0]["name"] == name:
             workload["spec"]["queueName"] = item["metadata"]["labels"]["kueue.x-k8s.io/queue-name"]
@@ -221,7 +221,7 @@ def test_search_at_the_work_limit_is_shorter_and_says_so(monkeypatch):
 def test_every_gap_of_the_replay_has_a_sentence():
     gaps = set(KueueGap) - {KueueGap.PODS_READY_TIMEOUT}
 
-    assert len({gap(UncheckedPart(each, "x")) for each in gaps}) == len(gaps)
+    assert len({describe_gap(UncheckedPart(each, "x")) for each in gaps}) == len(gaps)
 
 
 def test_overview_counts_gated_pods_once():

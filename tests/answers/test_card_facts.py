@@ -11,7 +11,7 @@ from kschedx.model.cluster.units import Unit
 from kschedx.replay.autoscalers.reasons import Reason, Why
 from kschedx.replay.autoscalers.scale_up import GroupAnswer, Obstacle, ScaleUp
 from kschedx.replay.engine.causes.cause import Cause
-from kschedx.replay.engine.causes.neighbours import PodToBeApartFrom
+from kschedx.replay.engine.causes.neighbours import PodAntiAffinityConflict
 from kschedx.replay.engine.causes.room import InsufficientResource
 from tests.harms import fixes_of
 from tests.questions import answer_to
@@ -156,7 +156,11 @@ def autoscaler_row(*answers: GroupAnswer) -> str:
 @pytest.mark.parametrize(
     ("cause", "has", "lacks"),
     [
-        (PodToBeApartFrom(ZONE, "a", "app=web", "shop/web-1", 1), "anti-affinity", "shop/web-1"),
+        (
+            PodAntiAffinityConflict(ZONE, "a", "app=web", "shop/web-1", 1),
+            "anti-affinity",
+            "shop/web-1",
+        ),
         (InsufficientResource("cpu", 8100, 330, 7910), "7580m", "7910m"),
     ],
 )

@@ -10,7 +10,7 @@ import pytest
 
 from kschedx.advice.edits.rollback import UndoRollout
 from kschedx.advice.remedies.roll_back import rollback_fix
-from kschedx.advice.trials.outcomes import Outcomes
+from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.answers.drain import DrainPlan, simulate_drain
 from kschedx.answers.setup import control_plane_of
 from kschedx.cli.main import run
@@ -222,7 +222,7 @@ def test_rollback_names_the_victims_of_the_pod_that_preempts_before_it() -> None
     plane = control_plane_of(choice(), snapshot)
     item, outcomes = (
         snapshot.all(StatefulSet)["default/db"],
-        Outcomes(plane, plane.initial_state(snapshot).cluster),
+        OutcomeSimulator(plane, plane.initial_state(snapshot).cluster),
     )
     undo = UndoRollout.of(item, snapshot)
     assert undo is not None

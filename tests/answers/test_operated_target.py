@@ -5,7 +5,7 @@ import pytest
 from kschedx.answers.upgrade_list import simulate_all
 from kschedx.base.errors import KschedxError
 from kschedx.model.snapshot.redact.redact import Redaction
-from kschedx.replay.simulate.named_pods import named_pods
+from kschedx.replay.simulate.named_pods import derive_operator_workloads
 from tests.replay.simulate import operators
 from tests.replay.simulate.clusters import choice, cluster, deployment, node, options, pod
 from tests.replay.simulate.operators import deleted, owned, resource, upgrade
@@ -124,7 +124,7 @@ def test_all_counts_each_resource_once_and_states_its_basis():
 )
 def test_runs_are_not_named_pods(api_version, kind, restart):
     run = owned(pod("p", "1", on="n1", restartPolicy=restart), api_version, kind, "x")
-    assert named_pods(cluster(run)) == []
+    assert derive_operator_workloads(cluster(run)) == []
 
 
 def test_no_fix_removes_a_replica_of_a_database():
@@ -141,5 +141,5 @@ def test_redaction_keeps_resources_and_roles():
 
     redacted = Redaction(SNAPSHOT).snapshot
     assert outline(redacted) == outline(SNAPSHOT)
-    (pg,) = (item for item in named_pods(redacted) if item.kind == "Cluster")
+    (pg,) = (item for item in derive_operator_workloads(redacted) if item.kind == "Cluster")
     assert upgrade(redacted, pg.name).story[0].endswith("the primary last.")

@@ -108,7 +108,7 @@ def test_row_that_fixes_share_stands_under_the_first_and_names_the_others():
     to_do = WhatToDo(Fixes((fix, *[fix.with_rows(wait)] * 2)))
 
     def texts(*, details):
-        shown = (each.notes for _, each in to_do.shown(details=details))
+        shown = (each.notes for _, each in to_do.shown_fixes(details=details))
         return [[row.text for row in rows if not row.is_detail] for rows in shown]
 
     assert texts(details=False) == [[], ["at the next try (also for fix 3)"], []]

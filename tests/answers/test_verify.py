@@ -13,7 +13,7 @@ from kschedx.base.record import replace
 from kschedx.diagnosis.explain.reported.agreement import AgreementStatus
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
-from kschedx.model.api.pod import MIRROR, Pod
+from kschedx.model.api.pod import MIRROR_POD_ANNOTATION, Pod
 from kschedx.model.api.release import parse_release
 from kschedx.model.cluster.accounting import Accounting
 from kschedx.model.cluster.views import ClusterView
@@ -113,7 +113,7 @@ PLACED: dict[str, tuple[list[Object], tuple[int, list[str], list[str]]]] = {
     "run from a file": (
         [
             node(taints=[{"key": "k", "effect": "NoSchedule"}]),
-            pod(node="n1", metadata={"annotations": {MIRROR: "x"}}),
+            pod(node="n1", metadata={"annotations": {MIRROR_POD_ANNOTATION: "x"}}),
         ],
         (0, [], []),
     ),

@@ -5,7 +5,7 @@ from random import Random
 import pytest
 
 from kschedx.base.overlay import (
-    MAX_COPIED,
+    MAX_SIZE_TO_COPY,
     Grouping,
     KeyOrder,
     Overlay,
@@ -13,7 +13,7 @@ from kschedx.base.overlay import (
     updated_mapping,
 )
 
-KEYS = [f"{'ab'[n % 2]}/{n}" for n in range(MAX_COPIED + 20)]
+KEYS = [f"{'ab'[n % 2]}/{n}" for n in range(MAX_SIZE_TO_COPY + 20)]
 
 
 @pytest.fixture(params=range(10))

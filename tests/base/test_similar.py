@@ -2,7 +2,12 @@
 
 import pytest
 
-from kschedx.base.similar import closest_names, likely_intended_name, near_names, nearest_first
+from kschedx.base.similar import (
+    closest_names,
+    likely_intended_name,
+    nearest_first,
+    typos_and_variants,
+)
 
 TYPOS = [
     ("web-tsl", "web-tls"),
@@ -66,7 +71,7 @@ def test_the_name_with_the_fewest_mistakes_wins() -> None:
     ],
 )
 def test_typos_and_variants_are_worth_trying(name: str, other: str, is_near: bool) -> None:
-    assert near_names(name, [other]) == [other] * is_near
+    assert typos_and_variants(name, [other]) == [other] * is_near
 
 
 def test_a_typo_comes_before_a_variant_and_that_before_a_resemblance() -> None:

@@ -14,7 +14,7 @@ import shlex
 import pytest
 import yaml
 
-from kschedx.model.repository.plain_values import with_operations
+from kschedx.model.repository.plain_values import with_json_patch
 from tests.case_files import ADVICE_CASES, FIXTURES
 from tests.cases.patterns import first_lines, first_numbered_fix, matched, numbered_fixes, unmatched
 from tests.changes.detection.manifests import saved
@@ -61,7 +61,7 @@ def followed(fix, script, folder):
         elif step["patch"] and items:
             target = step["target"]["kind"], step["target"]["name"]
             items = [
-                with_operations(item, step["patch"])
+                with_json_patch(item, step["patch"])
                 if (item["kind"], item["metadata"]["name"]) == target
                 else item
                 for item in items

@@ -7,7 +7,7 @@ from base64 import b64encode
 import pytest
 import yaml
 
-from kschedx.changes.deploy.helm.revisions import Content, ReleaseName
+from kschedx.changes.deploy.helm.revisions import ReleaseName, RevisionContent
 from kschedx.model.snapshot.live.access import ClusterAccess
 from tests.cli.judging_server import JudgingServer
 from tests.judges.live import admission
@@ -122,7 +122,7 @@ def test_a_conflict_is_a_refusal_only_if_the_tool_is_known(answer):
 
 
 def test_the_objects_of_a_release_have_the_marks_of_helm():
-    (item,) = Content(ReleaseName("default", "web"), [SETTINGS]).objects.values()
+    (item,) = RevisionContent(ReleaseName("default", "web"), [SETTINGS]).objects.values()
 
     assert {key: item.manifest["metadata"][key] for key in HELM} == HELM
 

@@ -11,7 +11,7 @@ import pytest
 from kschedx.answers.watch import watch
 from kschedx.cli.main import run
 from kschedx.cli.options import Display, Sources
-from kschedx.cli.reading import read
+from kschedx.cli.reading import read_cluster_and_setup
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.replay.engine.plugin import CycleError
 from kschedx.replay.schedulers.kube.plugins.dynamic_resources import DynamicResources
@@ -38,7 +38,11 @@ VIEWS = [
 def failures(file: str, pod: str, node: str, views: Iterable[str] = VIEWS) -> list[str]:
     lines = (view.replace("POD", pod).replace("NODE", node) for view in views)
     failed = [line for line in lines if run([*line.split(), "-q", "-f", file]) == 4]
-    watch(*read(Sources([file]), Display(quiet=True)), None, datetime(2026, 1, 1, tzinfo=UTC))
+    watch(
+        *read_cluster_and_setup(Sources([file]), Display(quiet=True)),
+        None,
+        datetime(2026, 1, 1, tzinfo=UTC),
+    )
     return failed
 
 

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 import pytest
 
-from kschedx.cli.main import COMMANDS, group_for, run
+from kschedx.cli.main import COMMANDS, command_group_for, run
 from kschedx.cli.subcommand import EVERYDAY_OPTIONS
 
 Help = Callable[..., str]
@@ -50,7 +50,7 @@ def test_short_help_fits_a_screen_and_points_to_the_full_help(
 def test_short_help_has_the_everyday_options_and_full_help_has_all(
     help_of: Help, command: str
 ) -> None:
-    params = group_for([command]).commands[command].params
+    params = command_group_for([command]).commands[command].params
     visible = {param.opts[0] for param in params if not param.hidden}
     short, full = (listed_options(help_of(f"{command} {flag}")) for flag in ("-h", "--help"))
 

@@ -22,7 +22,7 @@ from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.output.render.brief import render_brief
 from kschedx.output.render.text.card import render_card
 from kschedx.output.render.text.page import Style
-from kschedx.output.reports.cards.card import Card, CardEntry, Moment, NextQuestion, WhatToDo
+from kschedx.output.reports.cards.card import Card, CardEntry, NextQuestion, TimelineEvent, WhatToDo
 from kschedx.output.reports.printable import printable_report
 from tests.builders import RELEASE, setup
 from tests.cli.hostile_text import BAD, CI_COMMAND
@@ -160,7 +160,7 @@ def test_hostile_text_stays_text_in_every_part_of_a_card(colour: bool, details: 
         rows=(Row(Label.REPORTED, text()), Row(Label.IN_GIT, text(), (f"+ {text()}",))),
         entries=(CardEntry("1 pod", text(), text(), (Row(Label.FIX, text()),)),),
         more_entries=text(),
-        timeline=(Moment("0s", text()),),
+        timeline=(TimelineEvent("0s", text()),),
         outlook=text(),
         also_reported=(text(),),
         what_to_do=WhatToDo(

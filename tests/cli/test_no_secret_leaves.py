@@ -17,7 +17,7 @@ from kschedx.model.cluster.revisions import TEMPLATE_FACTS
 from kschedx.model.ecosystem.owner_kind import POD_SPEC, Scalar
 from kschedx.model.snapshot.allow_list import ANNOTATIONS
 from kschedx.model.snapshot.custom_resources import shape_of
-from kschedx.model.snapshot.kinds import OPERATED, Kind
+from kschedx.model.snapshot.kinds import OPERATOR_KINDS, Kind
 from kschedx.model.snapshot.other_objects import KIND_NAMES
 from tests.case_files import GOLDENS
 from tests.cli.secrets import SHAPES, TEXTS, Secrets, _is_number, saved
@@ -293,10 +293,13 @@ def test_custom_resources_are_saved_with_only_allowed_texts(
     before: str, after: str, digits: bool, tmp_path: Path
 ) -> None:
     secrets = Secrets(before, after, digits=digits)
-    content = {"kind": "List", "items": [custom_resource(kind, secrets.text) for kind in OPERATED]}
+    content = {
+        "kind": "List",
+        "items": [custom_resource(kind, secrets.text) for kind in OPERATOR_KINDS],
+    }
     allowed = {*(GOLDENS / TEXTS).read_text().splitlines(), "a name", "a setting"}
     written = saved(content, tmp_path)
 
-    assert len(json.loads(written)["items"]) == len(OPERATED)
+    assert len(json.loads(written)["items"]) == len(OPERATOR_KINDS)
     assert secrets.fields_in(written) <= allowed
     assert secrets.fields_in(saved(content, tmp_path, "--redact")) == set()

@@ -7,7 +7,7 @@ import pytest
 import typer
 
 from kschedx.cli.main import COMMANDS, run
-from kschedx.cli.options import with_groups
+from kschedx.cli.options import with_option_groups
 
 Colour = Annotated[str, typer.Option("--colour")]
 
@@ -17,7 +17,7 @@ class Paint(NamedTuple):
     coats: Annotated[int, typer.Option("--coats")] = 1
 
 
-@with_groups
+@with_option_groups
 def paint(wall: str, *, paint: Paint, quick: bool = False) -> str:
     """Paint a wall."""
     return f"{wall}: {paint}, quick={quick}"

@@ -9,7 +9,7 @@ import pytest
 
 from kschedx.cli import progress
 from kschedx.cli.main import run
-from kschedx.model.snapshot.files.sources import documents
+from kschedx.model.snapshot.files.sources import load_documents
 
 
 class Terminal(io.StringIO):
@@ -121,7 +121,7 @@ def test_progress_bar_starts_after_piped_input_ends(
             while_open.add(terminal.getvalue())
             return super().read(size)
 
-    (example,) = documents("example:upgrade")
+    (example,) = load_documents("example:upgrade")
     monkeypatch.setattr("sys.stdin", io.TextIOWrapper(Pipe(example.content)))
 
     run(command.split())

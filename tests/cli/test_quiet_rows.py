@@ -7,7 +7,7 @@ import pytest
 
 from kschedx.advice.commands.run_rows import command_rows
 from kschedx.advice.edits.edit import Step
-from kschedx.advice.edits.manual import APPLY
+from kschedx.advice.edits.manual import APPLY_MANIFESTS_STEP
 from kschedx.changes.verdicts.assumption import Assumption, assumption_rows
 from kschedx.model.cluster.references import ObjectName
 from tests.questions import ask
@@ -86,8 +86,10 @@ def test_pod_that_selects_gpu_nodes_gets_no_proviso(tmp_path: Path) -> None:
 def test_wait_for_the_manifests_is_shown_only_before_a_command() -> None:
     first, last = (Step("manual", name, command=f"kubectl delete pod {name}") for name in "ab")
 
-    assert [row.is_detail for row in command_rows([first, APPLY])] == [False, True]
-    assert [row.is_detail for row in command_rows([first, APPLY, last])] == [False] * 3
+    assert [row.is_detail for row in command_rows([first, APPLY_MANIFESTS_STEP])] == [False, True]
+    assert [row.is_detail for row in command_rows([first, APPLY_MANIFESTS_STEP, last])] == [
+        False
+    ] * 3
 
 
 @pytest.mark.parametrize(("field", "is_detail"), [("schedule", True), ("env", False)])

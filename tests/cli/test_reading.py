@@ -6,7 +6,7 @@ import pytest
 
 from kschedx.base.errors import KschedxError
 from kschedx.cli.main import run
-from kschedx.cli.reading import parse_gates
+from kschedx.cli.reading import parse_feature_gates
 
 GATES: dict[str, tuple[tuple[str, ...], dict[str, bool]]] = {
     "none": ((), {}),
@@ -27,13 +27,13 @@ WRONG = {
 
 @pytest.mark.parametrize(("texts", "expected"), GATES.values(), ids=GATES)
 def test_feature_gate_options_are_parsed(texts: tuple[str, ...], expected: dict[str, bool]) -> None:
-    assert parse_gates(texts) == expected
+    assert parse_feature_gates(texts) == expected
 
 
 @pytest.mark.parametrize(("text", "part"), WRONG.values(), ids=WRONG)
 def test_feature_gate_error_names_the_invalid_part(text: str, part: str) -> None:
     with pytest.raises(KschedxError) as error:
-        parse_gates([text])
+        parse_feature_gates([text])
 
     assert error.value.message == f"{part} does not set a feature gate"
     assert error.value.exit_code == 2

@@ -31,7 +31,7 @@ def kind_of(value: object) -> type:
 
 @pytest.mark.parametrize("name", main.COMMANDS)
 def test_every_option_has_the_value_or_the_error_that_typer_gives_it(name: str) -> None:
-    command = main.group_for([name]).commands[name]
+    command = main.command_group_for([name]).commands[name]
     arguments = ["x" for param in command.params if param.required]
     lines = [[], ["x"], ["x", "y"], ["--", "-x"]]
     for param in command.params:

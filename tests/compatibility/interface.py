@@ -34,7 +34,7 @@ def interface() -> set[str]:
 
 
 def options() -> Iterator[str]:
-    group = main.group_for(["every command"])
+    group = main.command_group_for(["every command"])
     for name, command in {"kschedx": group, **group.commands}.items():
         yield f"command {name}"
         for param in command.params:

@@ -20,8 +20,12 @@ from kschedx.model.api.workloads.workload import ROLLOUT_HASH_LABEL, Workload
 from kschedx.model.cluster.clock import Timing
 from kschedx.model.cluster.ownership import Owner
 from kschedx.replay.schedulers.kube.cycle import KubeScheduler
-from kschedx.replay.simulate.controllers.argo_rollouts.counts import canary_counts, step_reached
-from kschedx.replay.simulate.controllers.argo_rollouts.state import SetSize, SyncState, UpdateState
+from kschedx.replay.simulate.controllers.argo_rollouts.counts import canary_counts, is_step_reached
+from kschedx.replay.simulate.controllers.argo_rollouts.state import (
+    ObservedRollout,
+    ReplicaSetCounts,
+    UpdateState,
+)
 from kschedx.replay.simulate.controllers.kinds import controller_of
 from kschedx.replay.simulate.controllers.replicaset import replica_sets_by_age
 from kschedx.replay.simulate.simulation import Simulation, reconcile
@@ -41,7 +45,7 @@ def counts(case: Raw) -> Raw:
     item = msgspec.convert(case["rollout"], ArgoRollout)
     status = item.status
     sets = {
-        (name := each.metadata.labels[ROLLOUT_HASH_LABEL]): SetSize(
+        (name := each.metadata.labels[ROLLOUT_HASH_LABEL]): ReplicaSetCounts(
             name, each.replicas, each.status.available_replicas, each.status.replicas
         )
         for each in msgspec.convert(case["replicaSets"], list[ReplicaSet])
@@ -53,14 +57,14 @@ def counts(case: Raw) -> Raw:
         status.abort,
         status.promote_full,
     )
-    moment = SyncState(item, state, tuple(sets.values()), sets[state.current])
+    moment = ObservedRollout(item, state, tuple(sets.values()), sets[state.current])
     new, stable = canary_counts(moment, status.canary.weights)
     return {
         "maxSurge": item.limits.max_surge,
         "maxUnavailable": item.limits.max_unavailable,
         "new": new,
         "stable": stable,
-        "reached": step_reached(moment, status.canary.weights),
+        "reached": is_step_reached(moment, status.canary.weights),
     }
 
 

@@ -61,11 +61,13 @@ def replay_line(line: bytes) -> dict[str, Any]:
     )
     before = snapshot.all(Pod)
     placed = [pod for pods in found.existing.values() for pod in pods]
-    placed += [pod for node in found.new for pod in node.pods]
+    placed += [pod for node in found.new_nodes for pod in node.pods]
     relaxed = {pod.key: given_up for pod in placed if (given_up := _given_up(before[pod.key], pod))}
     outcome = {
         "existing": {node: sorted(p.key for p in pods) for node, pods in found.existing.items()},
-        "new": [_new_node(node, _shares_relaxation(node, found.new)) for node in found.new],
+        "new": [
+            _new_node(node, _shares_relaxation(node, found.new_nodes)) for node in found.new_nodes
+        ],
         "errors": {pod: _error(refused, before[pod]) for pod, refused in found.refused.items()},
         "relaxed": relaxed,
     }
@@ -81,9 +83,9 @@ def replay_line(line: bytes) -> dict[str, Any]:
 
 
 def _why_skipped(name: str, found: Plan) -> str:
-    if name not in found.too_few_values:
+    if name not in found.unmet_min_values:
         return found.skipped[name]
-    labels = " ".join(found.too_few_values[name])
+    labels = " ".join(found.unmet_min_values[name])
     unmet = f"minValues requirement is not met for label(s) (label(s)=[{labels}])"
     return f"{found.skipped[name]}: {unmet}"
 
@@ -148,7 +150,9 @@ def _error(refused: NodePoolRefusals, pod: Pod) -> dict[str, Any]:
             "texts": texts_of(reason, pod),
         }
         if isinstance(reason, NoInstanceType):
-            passed = _passed(reason.tests) | ({"minValues": True} if reason.too_few_values else {})
+            passed = _passed(reason.passed_checks) | (
+                {"minValues": True} if reason.unmet_min_values else {}
+            )
             entry |= {"filter": passed} if passed else {}
         by_pool.append(entry)
     kinds = [entry["kind"] for entry in by_pool]

@@ -116,10 +116,10 @@ def _no_instance_type(reason: NoInstanceType, pod: Pod) -> str:
 
 
 def _problem(reason: NoInstanceType) -> str:
-    if reason.too_few_values:
-        labels = " ".join(reason.too_few_values)
+    if reason.unmet_min_values:
+        labels = " ".join(reason.unmet_min_values)
         return f"minValues requirement is not met for label(s) (label(s)=[{labels}])"
-    tests = reason.tests
+    tests = reason.passed_checks
     never = [
         test
         for test, passed in (

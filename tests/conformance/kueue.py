@@ -8,7 +8,7 @@ import sys
 from typing import Any
 
 from kschedx.base.record import replace
-from kschedx.model.api.optional import KUEUE_MAP
+from kschedx.model.api.optional import KUEUE_CONFIG_MAP
 from kschedx.model.api.quantity import format_exact
 from kschedx.model.cluster.clock import Calendar
 from kschedx.model.snapshot.kueue_settings import KUEUE_FILE
@@ -28,7 +28,7 @@ def snapshot_of(case: Json) -> Snapshot:
     settings = {
         "apiVersion": "v1",
         "kind": "ConfigMap",
-        "metadata": {"name": KUEUE_MAP, "namespace": "kueue-system"},
+        "metadata": {"name": KUEUE_CONFIG_MAP, "namespace": "kueue-system"},
         "data": {KUEUE_FILE: json.dumps(case.get("config") or {})},
     }
     content = json.dumps([*case["objects"], settings]).encode()
@@ -37,7 +37,7 @@ def snapshot_of(case: Json) -> Snapshot:
 
 def outcome_of(snapshot: Snapshot) -> Json:
     result, calendar = replay_admission(snapshot), Calendar.of(snapshot)
-    later = [_round(later_round, calendar) for later_round in result.later(LATER_ROUNDS)]
+    later = [_round(later_round, calendar) for later_round in result.later_rounds(LATER_ROUNDS)]
     queues = {
         name: _condition(*kueue_messages.active_condition(queue))
         | {"weightedShare": queue.weighted_share, "waiting": list(queue.waiting)}

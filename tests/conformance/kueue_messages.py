@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 from typing import Final, assert_never
 
-from kschedx.model.api.optional import GATED_BY, KUEUE_GROUP
+from kschedx.model.api.optional import GATED_BY_ANNOTATION, KUEUE_GROUP
 from kschedx.model.api.quantity import CPU, format_as_stored, unit
 from kschedx.model.cluster.clock import Calendar
 from kschedx.replay.kueue.results import (
@@ -73,14 +73,17 @@ def quota_reserved_condition(
     if verdict.state is not AdmissionState.WAITING:
         return "QuotaReserved", f"Quota reserved in ClusterQueue {verdict.cluster_queue}"
     recorded = workload.status.condition("QuotaReserved", "False")
-    backoff = calendar.seconds(workload.status.requeue_state.requeue_at) or 0
+    backoff = calendar.seconds_from_start(workload.status.requeue_state.requeue_at) or 0
     if recorded and workload.spec.active and backoff > 0:
         return recorded.reason, recorded.message
     if text := _INADMISSIBLE.get(verdict.obstacle):
         local = workload.spec.queue_name
         return "Inadmissible", text.format(local=local, cluster=verdict.cluster_queue)
     if verdict.obstacle is QueueObstacle.GATED:
-        return "AdmissionGated", f"Admission is gated by: {workload.metadata.annotations[GATED_BY]}"
+        return (
+            "AdmissionGated",
+            f"Admission is gated by: {workload.metadata.annotations[GATED_BY_ANNOTATION]}",
+        )
     if verdict.last_try:
         return "Pending", try_message(verdict.last_try)
     if verdict.eviction and not (verdict.eviction.recorded and recorded):

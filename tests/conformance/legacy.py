@@ -61,7 +61,7 @@ def _points(scores: Mapping[str, NodeScore]) -> dict[str, dict[str, int]]:
 
 def _node(trace: NodeTrace, *, with_nominated: bool) -> dict[str, Any]:
     """`with_nominated`: pods are nominated to the node. In 1.11 they never help another pod."""
-    first = trace.first
+    first = trace.reported_verdict
     if first is None:
         return {"fits": True}
     verdict: dict[str, Any] = {

@@ -4,7 +4,7 @@ import json
 from typing import Any
 
 from kschedx.advice.remedies.meet_pod_security import CompleteSecurityContext
-from kschedx.advice.remedies.refusal_search import edits_against
+from kschedx.advice.remedies.refusal_search import edits_against_refusal
 from kschedx.model.api.json_patch import Operation
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Pod
@@ -42,7 +42,7 @@ def fix_patch(case: dict[str, Any]) -> tuple[Operation, ...]:
     """Return the patch that sets the missing fields; empty unless nothing else is at fault."""
     refusal, admission = _refusal(case)
     item = Job(metadata=ObjectMeta("job", "shop"))
-    edits = edits_against(refusal, item, admission) if refusal else ()
+    edits = edits_against_refusal(refusal, item, admission) if refusal else ()
     completions = (edit for edit in edits if isinstance(edit, CompleteSecurityContext))
     return tuple(
         operation for edit in completions for operation in edit.unread_patch(None, "/spec")

@@ -22,7 +22,7 @@ from kschedx.replay.engine.traces import PluginResult
 from kschedx.replay.schedulers.kube.configuration import KubeConfiguration, parse_configuration
 from kschedx.replay.schedulers.kube.cycle import KubeScheduler
 from kschedx.replay.schedulers.kube.devices.holdings import ChosenDevice
-from kschedx.replay.schedulers.kube.wording import texts_of
+from kschedx.replay.schedulers.kube.wording import scheduler_messages
 from tests.loading import snapshot_from_objects
 
 
@@ -81,7 +81,7 @@ def _allocations(
         return found
     for name, node in cluster.nodes.items():
         with contextlib.suppress(CycleError):
-            first = rules.trace(node, every=False).first
+            first = rules.trace(node, every=False).reported_verdict
             if first is None and rules.evaluates(name) and (chosen := devices.allocation(node)):
                 found[name] = [[_device(device) for device in claim] for claim in chosen]
     return found
@@ -106,7 +106,7 @@ def _rejection(verdict: PluginResult, release: Release) -> dict[str, Any]:
     return {
         "code": "Error" if isinstance(verdict.causes[0], FilterFailed) else _CODES[verdict.outcome],
         "plugin": verdict.plugin,
-        "reasons": texts_of(verdict, release),
+        "reasons": scheduler_messages(verdict, release),
     }
 
 
@@ -123,7 +123,9 @@ def _verdict(attempt: Attempt, release: Release) -> dict[str, Any]:
     elif attempt.narrowed_to is not None:
         verdict["preFilterNodes"] = sorted(attempt.narrowed_to)
     verdict["nodes"] = {
-        node: {"code": "Success"} if (first := trace.first) is None else _rejection(first, release)
+        node: {"code": "Success"}
+        if (first := trace.reported_verdict) is None
+        else _rejection(first, release)
         for node, trace in attempt.traces.items()
     }
     verdict["scores"] = {

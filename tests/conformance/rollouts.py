@@ -150,7 +150,7 @@ def ends(
 
 def every_order(most: int) -> Iterator[Choices]:
     """Choices for one run after the other; each must be used before the next is asked for."""
-    queue = deque([Choices(), Choices(last=True)])
+    queue = deque([Choices(), Choices(takes_last_option=True)])
     seen: set[tuple[int, ...]] = set()
     for _ in range(most):
         if not queue:

@@ -45,6 +45,6 @@ def test_grouped_results_equal_those_of_single_nodes(family):
         assert list(grouped.causes.items()) == [(name, trace.causes) for name, trace in single]
         for outcome in FilterResult:
             names = tuple(name for name, trace in single if trace.outcome is outcome)
-            assert grouped.with_outcome(outcome) == names
+            assert grouped.nodes_with_outcome(outcome) == names
         compared += 1
     assert compared > len(lines) / 2

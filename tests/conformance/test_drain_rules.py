@@ -11,7 +11,7 @@ from functools import cache
 import pytest
 
 from kschedx.base.record import replace
-from kschedx.changes.scenarios.drain.description import describe
+from kschedx.changes.scenarios.drain.description import describe_drain
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.model.cluster.clock import Timing
 from kschedx.model.cluster.readiness import WorkloadReadiness
@@ -37,7 +37,7 @@ def stays(name: str) -> set[str]:
 
 def readiness(name: str, workload: str) -> tuple[int, int, int]:
     """Ready pods before, at worst and at the end."""
-    run = describe(played(name))
+    run = describe_drain(played(name))
     found: WorkloadReadiness = next(each for each in run.workloads if each.workload == workload)
     return found.before, found.lowest, found.after
 
@@ -172,7 +172,7 @@ def test_15_high_priority_pods_preempt_others_despite_their_budget() -> None:
 
 
 def test_16_a_pod_that_tolerates_every_taint_comes_back() -> None:
-    run = describe(played("tolerates-everything"))
+    run = describe_drain(played("tolerates-everything"))
 
     assert run.outcome.value == "completes"
     assert [pod.rpartition("-")[0].rpartition("-")[0] for pod in run.came_back] == ["default/odd"]

@@ -56,7 +56,7 @@ def verdicts(snapshot: Snapshot) -> list[Any]:
             )
             for key, verdict in round_.workloads.items()
         )
-        for round_ in (result, *result.later(1))
+        for round_ in (result, *result.later_rounds(1))
     ]
 
 

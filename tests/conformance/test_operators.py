@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.model.ecosystem.compared_operators import COMPARED
+from kschedx.model.ecosystem.compared_operators import COMPARED_OPERATORS
 from tests.judges.eck.compare import real_rounds, simulated_rounds
 from tests.judges.operators.compare import EQUAL, NOT_CHECKED, WRONG, verdicts
 from tests.judges.operators.generate import KINDS
@@ -15,7 +15,9 @@ FOLDER = Path(__file__).parents[1] / "fixtures" / "conformance" / "operators"
 
 
 def test_exactly_the_judged_kinds_count_as_compared():
-    assert set(COMPARED) == {(row[1].partition("/")[0], kind) for kind, row in KINDS.items()}
+    assert set(COMPARED_OPERATORS) == {
+        (row[1].partition("/")[0], kind) for kind, row in KINDS.items()
+    }
 
 
 @pytest.mark.parametrize("kind", KINDS)

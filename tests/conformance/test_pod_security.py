@@ -3,7 +3,7 @@
 import gzip
 import json
 
-from kschedx.model.api.json_patch import patched
+from kschedx.model.api.json_patch import patched_document
 from kschedx.model.snapshot.admission.pod_security import RULES
 from tests.conformance.pod_security import fix_patch, verdict
 from tests.questions import FIXTURES
@@ -24,7 +24,7 @@ def test_records_show_every_kind_of_violation() -> None:
 
 def test_fix_leaves_no_violation() -> None:
     patches = [(case, patch) for case in CASES if case["violations"] and (patch := fix_patch(case))]
-    fixed = [case | {"pod": patched(case["pod"], patch)} for case, patch in patches]
+    fixed = [case | {"pod": patched_document(case["pod"], patch)} for case, patch in patches]
 
     assert len(fixed) > 10
     assert [case for case in fixed if verdict(case)] == []

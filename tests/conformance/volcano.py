@@ -18,12 +18,12 @@ from kschedx.model.cluster.accounting import Accounting
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.engine.causes.queues import ClusterOvercommitted, QueueFull
 from kschedx.replay.engine.plugin import CycleError
-from kschedx.replay.schedulers.volcano.closing import Closing, without_times
-from kschedx.replay.schedulers.volcano.configuration import KUBERNETES, parse_text
-from kschedx.replay.schedulers.volcano.jobs import HOLDING, TaskStatus
+from kschedx.replay.schedulers.volcano.closing import WrittenStatuses, without_times
+from kschedx.replay.schedulers.volcano.configuration import KUBERNETES_RELEASE, parse_text
+from kschedx.replay.schedulers.volcano.jobs import ALLOCATED_STATUSES, TaskStatus
 from kschedx.replay.schedulers.volcano.plugins.queues import QueueAccount
 from kschedx.replay.schedulers.volcano.resources import Resources
-from kschedx.replay.schedulers.volcano.scheduler import run
+from kschedx.replay.schedulers.volcano.scheduler import run_actions
 from kschedx.replay.schedulers.volcano.session import Session
 from tests.loading import snapshot_from_objects
 
@@ -44,7 +44,7 @@ def replay(case: dict[str, Any]) -> dict[str, Any]:
         for cycle in range(case["cycles"]):
             session = Session(cluster_of(objects), configuration)
             opened = gauges(session, cycle)
-            closing = run(session)
+            closing = run_actions(session)
             cycles.append({**outcome(session, closing, objects), "queue_open": opened})
             objects = after(session, closing, objects)
     except (KschedxError, CycleError) as error:
@@ -54,8 +54,8 @@ def replay(case: dict[str, Any]) -> dict[str, Any]:
 
 def cluster_of(objects: list[Object]) -> ClusterView:
     raw = [msgspec.json.encode(item) for item in objects]
-    snapshot = replace(snapshot_from_objects(raw, KUBERNETES), taken_at=NOW)
-    return ClusterView.of(snapshot, Accounting.of(KUBERNETES))
+    snapshot = replace(snapshot_from_objects(raw, KUBERNETES_RELEASE), taken_at=NOW)
+    return ClusterView.of(snapshot, Accounting.of(KUBERNETES_RELEASE))
 
 
 def gauges(session: Session, cycle: int) -> dict[str, dict[str, float]]:
@@ -70,7 +70,7 @@ def gauges(session: Session, cycle: int) -> dict[str, dict[str, float]]:
             "inqueue": account.inqueue,
         }
         if capacity:
-            sums["real_capacity"] = account.at_most
+            sums["real_capacity"] = account.hard_limit
         if capacity or account.has_jobs:
             sums["deserved"] = account.deserved
         found[name] = {
@@ -108,7 +108,7 @@ def held_by_queues(session: Session) -> dict[str, Resources]:
     """What the scheduler writes to the status of each queue."""
     held = {name: Resources() for name in session.queues}
     for job in session.jobs.values():
-        for holding in HOLDING:
+        for holding in ALLOCATED_STATUSES:
             for task in job.by_status[holding].values():
                 held[job.queue].add(task.request)
     return held
@@ -119,7 +119,7 @@ def cut(text: str) -> str:
 
 
 def refusal_events(session: Session) -> Iterator[str]:
-    for key, cause in session.refused.items():
+    for key, cause in session.enqueue_refusals.items():
         start = f"PodGroup {key} Normal Unschedulable"
         if isinstance(cause, ClusterOvercommitted):
             names = ", ".join(f"overused {shortage.resource}" for shortage in cause.shortages)
@@ -129,7 +129,7 @@ def refusal_events(session: Session) -> Iterator[str]:
             yield f"{start} queue resource quota insufficient: {names}"
 
 
-def events(session: Session, closing: Closing) -> Iterator[str]:
+def events(session: Session, closing: WrittenStatuses) -> Iterator[str]:
     """The events of a session, each as its object, type, reason and message."""
     yield from refusal_events(session)
     for key, node in session.binds.items():
@@ -147,7 +147,7 @@ def events(session: Session, closing: Closing) -> Iterator[str]:
         yield f"Pod {key} Warning FailedScheduling {condition.message}"
 
 
-def outcome(session: Session, closing: Closing, objects: list[Object]) -> dict[str, Any]:
+def outcome(session: Session, closing: WrittenStatuses, objects: list[Object]) -> dict[str, Any]:
     """One cycle in the verdicts' form."""
     with_status = {
         status: {t.key: t.node for t in session.tasks.values() if t.status is status}
@@ -211,7 +211,7 @@ def outcome(session: Session, closing: Closing, objects: list[Object]) -> dict[s
     }
 
 
-def after(session: Session, closing: Closing, objects: list[Object]) -> list[Object]:
+def after(session: Session, closing: WrittenStatuses, objects: list[Object]) -> list[Object]:
     """The objects as the next cycle finds them."""
     evicted = {task.key for task, _, _ in session.evictions}
     left = []
@@ -231,7 +231,7 @@ def after(session: Session, closing: Closing, objects: list[Object]) -> list[Obj
 
 
 def _update_pod(
-    item: Object, key: str, session: Session, closing: Closing, evicted: set[str]
+    item: Object, key: str, session: Session, closing: WrittenStatuses, evicted: set[str]
 ) -> None:
     status = item["status"]
     conditions = {condition["type"]: condition for condition in status.get("conditions", ())}

@@ -109,5 +109,5 @@ def test_severities_can_be_changed_and_rules_disabled() -> None:
     silent = CheckSettings().with_options(disabled=["blocks-drain"])
 
     assert [f.severity for f in report(TWO, new).findings] == [Severity.WARNING]
-    assert [f.severity for f in report(TWO, new, louder).failing] == [Severity.ERROR]
+    assert [f.severity for f in report(TWO, new, louder).failing_findings] == [Severity.ERROR]
     assert report(TWO, new, silent).findings == ()

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from kschedx.changes.detection.suspects import BY_DIAGNOSIS
+from kschedx.changes.detection.suspects import FINDER_BY_DIAGNOSIS
 from kschedx.diagnosis.explain.diagnoses.table import pod_diagnoses
 from kschedx.model.snapshot.files import field_positions
 from tests.findings.rules.objects import CLAIM, TWO, USES_CLAIM, claim, quota
@@ -135,7 +135,9 @@ NO_FIELD = {
 def test_every_diagnosis_has_its_fields_or_a_reason_for_none():
     exempt = [code for codes in NO_FIELD.values() for code in codes.split()]
 
-    assert sorted([*BY_DIAGNOSIS, *exempt]) == sorted({kind.code for kind in pod_diagnoses()})
+    assert sorted([*FINDER_BY_DIAGNOSIS, *exempt]) == sorted(
+        {kind.code for kind in pod_diagnoses()}
+    )
 
 
 def test_manifests_without_findings_are_not_parsed_again(monkeypatch):

@@ -11,7 +11,7 @@ from typing import Final
 import pytest
 
 from kschedx.changes.verdicts.risk import RiskTopic
-from kschedx.findings.rules import RULE, RULE_OF_TOPIC, RULES
+from kschedx.findings.rules import RULE_BY_CODE, RULE_OF_TOPIC, RULES
 
 PAGE: Final = Path(__file__).parents[2] / "docs" / "ci.md"
 START: Final = "<!-- `make generated` writes this table -->\n"
@@ -34,12 +34,12 @@ def test_every_topic_has_a_rule() -> None:
     assert RULE_OF_TOPIC.keys() == {*RiskTopic, None}
 
 
-@pytest.mark.parametrize("code", RULE)
+@pytest.mark.parametrize("code", RULE_BY_CODE)
 def test_code_is_in_kebab_case(code: str) -> None:
     assert re.fullmatch("[a-z]+(-[a-z]+)*", code)
 
 
-@pytest.mark.parametrize("code", RULE)
+@pytest.mark.parametrize("code", RULE_BY_CODE)
 def test_rule_has_a_case_that_triggers_it(code: str) -> None:
     """A case ends with its expected findings, each of which begins with the rule's code."""
     cases = importlib.import_module(f"tests.findings.rules.cases.{module_name(code)}").CASES

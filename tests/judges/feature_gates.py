@@ -21,7 +21,7 @@ from functools import cache
 from pathlib import Path
 from typing import Final
 
-from kschedx.model.api.feature_gates import REFUSED, RELEVANT
+from kschedx.model.api.feature_gates import REFUSED_GATE_VALUES, RELEVANT_GATES
 
 TABLE: Final = Path(__file__).parents[2] / "kschedx" / "model" / "api" / "feature_gate_table.py"
 _LISTS: Final = {
@@ -170,7 +170,10 @@ def unclassified(version: str) -> list[str]:
     text = "".join(_sources("kubernetes", version, _READERS))
     read = set(re.findall(r"features\.(\w+)", text)) & states_in(version).keys()
     return sorted(
-        read - RELEVANT - REFUSED.keys() - set(" ".join(_WITHOUT_EFFECT.values()).split())
+        read
+        - RELEVANT_GATES
+        - REFUSED_GATE_VALUES.keys()
+        - set(" ".join(_WITHOUT_EFFECT.values()).split())
     )
 
 

@@ -7,7 +7,7 @@ import shlex
 
 import pytest
 
-from kschedx.model.api.json_patch import patched
+from kschedx.model.api.json_patch import patched_document
 from tests.advice.kubectl import operations_of
 from tests.form import form_faults
 from tests.questions import ask
@@ -106,7 +106,7 @@ def after_patch(objects, command):
     """The objects after a printed kubectl patch of the first one."""
     words = shlex.split(command)
     assert words[:2] == ["kubectl", "patch"]
-    return [patched(objects[0], operations_of(words)), *objects[1:]]
+    return [patched_document(objects[0], operations_of(words)), *objects[1:]]
 
 
 @pytest.mark.parametrize(
@@ -159,7 +159,7 @@ def test_why_patches_the_template_of_the_pending_pod(run, target, objects, paths
 
     assert [each["path"][: len(path)] for each, path in zip(changes, paths, strict=True)] == paths
     assert changes[0]["value"] == "4"
-    assert patched(objects[0], patch) != objects[0]
+    assert patched_document(objects[0], patch) != objects[0]
 
 
 @each_kind

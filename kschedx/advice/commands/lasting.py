@@ -21,7 +21,7 @@ from kschedx.advice.kubectl.scalers import lower_maximum_rows, scaler_edit
 from kschedx.base.record import Record, replace
 from kschedx.diagnosis.explain.resource_rules import stated_rules
 from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.api.json_patch import apply_patch, as_document, patched
+from kschedx.model.api.json_patch import apply_patch, as_document, patched_document
 from kschedx.model.api.meta import Object
 from kschedx.model.api.optional import QUEUE_LABEL
 from kschedx.model.api.pod import Pod
@@ -31,13 +31,13 @@ from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.managed_by import ManagedBy, managed_by
 from kschedx.model.cluster.operated.pod_sets import REQUIRED, with_value
 from kschedx.model.cluster.operators import (
-    Operated,
+    OperatorResource,
+    describe_pause,
     find_object,
     operator_of,
     operator_of_pod,
     operators_of_pod,
-    part_of,
-    pause_of,
+    part_name_of,
     whole_resource,
 )
 from kschedx.model.cluster.ownership import controller_chain, template_owner, top_controller_of
@@ -46,9 +46,9 @@ from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.scalers import scaler_of
 from kschedx.model.cluster.template_differences import node_rules
 from kschedx.model.ecosystem.change_effects import TakesEffect
-from kschedx.model.ecosystem.compared_operators import COMPARED, NOT_COMPARED
+from kschedx.model.ecosystem.compared_operators import COMPARED_OPERATORS, NOT_COMPARED
 from kschedx.model.ecosystem.owner_kind import ANTI_AFFINITY, NODE_AFFINITY, REPLICAS, SELECTOR
-from kschedx.model.ecosystem.pod_replacement import REPLACEMENTS, UNLISTED
+from kschedx.model.ecosystem.pod_replacement import REPLACEMENTS, UNKNOWN_OPERATOR
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 
 _EFFECT_ROWS: Final = {
@@ -61,7 +61,7 @@ _MUST_PRODUCE: Final = "the resource must produce this in the"
 """The start of the heading of a diff whose fields are not those of the custom resource."""
 
 
-class Lasting(Record):
+class LastingStep(Record):
     """A step of a fix, with advice on where to make the change so that it is not reverted."""
 
     step: Step
@@ -82,7 +82,7 @@ def _source_rows(source: ManagedBy | None) -> tuple[Row, ...]:
     return (source_row(source),) if source else ()
 
 
-def make_lasting(step: Step, wording: Wording, earlier: Sequence[Edit] = ()) -> Lasting:
+def make_lasting(step: Step, wording: Wording, earlier: Sequence[Edit] = ()) -> LastingStep:
     """Add advice to a step on where to make its change, such as in a Helm release.
 
     The step loses its command if an operator or a deployment tool would revert the change.
@@ -92,7 +92,7 @@ def make_lasting(step: Step, wording: Wording, earlier: Sequence[Edit] = ()) -> 
     target = step.target
     snapshot = wording.cluster.snapshot
     if target is None or target.kind in ("Node", KUBELET):
-        return Lasting(step)
+        return LastingStep(step)
     if edit is not None and (neighbour := edit.for_neighbour(snapshot)):
         # The edit changes another workload, so the owners of that workload's pod decide.
         neighbour_edit, neighbour_pod = neighbour
@@ -107,7 +107,7 @@ def make_lasting(step: Step, wording: Wording, earlier: Sequence[Edit] = ()) -> 
     if redirected := _redirect_to_autoscaler(step, replicas, item, wording):
         return redirected
     if item is not None and not step.patch and _is_in_no_manifest(step, target, wording):
-        return Lasting(step)
+        return LastingStep(step)
 
     is_pods_owner = _is_owner_of_pod(target, wording)
     operated = (
@@ -119,7 +119,7 @@ def make_lasting(step: Step, wording: Wording, earlier: Sequence[Edit] = ()) -> 
             step, edits, operated, wording, is_pods_owner=is_pods_owner
         )
     if item is None:
-        return Lasting(step)
+        return LastingStep(step)
     return _advise_on_direct_change(step, target, item, wording)
 
 
@@ -145,7 +145,7 @@ def _is_owner_of_pod(target: ObjectIdentity, wording: Wording) -> bool:
 
 def _advise_on_direct_change(
     step: Step, target: ObjectIdentity, item: Object, wording: Wording
-) -> Lasting:
+) -> LastingStep:
     """Name the tool that deploys `item`, and drop a command that would be reverted or refused."""
     source = managed_by(item, wording.cluster.snapshot, only=_only_operation(step, item))
     rows = _source_rows(source)
@@ -157,8 +157,8 @@ def _advise_on_direct_change(
     if is_refused:
         name = f"{target.kind} {target.name}"
         harm = Row(Label.HARM, f"{name} must be deleted and created anew, as Kueue refuses a patch")
-        return Lasting(replace(step, command=""), (*rows, harm))
-    return Lasting(step, rows)
+        return LastingStep(replace(step, command=""), (*rows, harm))
+    return LastingStep(step, rows)
 
 
 def _only_operation(step: Step, item: Object) -> str:
@@ -184,7 +184,9 @@ def _only_adds_fields(step: Step, item: Object) -> bool:
     return bool(changes)
 
 
-def with_deletion(steps: list[Lasting], edits: Sequence[Edit], wording: Wording) -> list[Lasting]:
+def with_pod_deletion(
+    steps: list[LastingStep], edits: Sequence[Edit], wording: Wording
+) -> list[LastingStep]:
     """Append a step that deletes the Pending pod or its Job, if the operator would keep that.
 
     `steps` are the steps of a fix, and `edits` those of its edits that are made in a custom
@@ -200,10 +202,10 @@ def with_deletion(steps: list[Lasting], edits: Sequence[Edit], wording: Wording)
     if not (operated and pod_edits and stored_pod and stored_pod.pending):
         return steps
     if recreate_job := RecreateJob.of(pod, snapshot):
-        return [*steps, Lasting(recreate_job.step(pod, wording.cluster))]
+        return [*steps, LastingStep(recreate_job.step(pod, wording.cluster))]
 
-    replacement = REPLACEMENTS.get((operated.group, operated.kind), UNLISTED)
-    may_keep_pod = operated.known.then is not TakesEffect.BY_ITSELF
+    replacement = REPLACEMENTS.get((operated.group, operated.kind), UNKNOWN_OPERATOR)
+    may_keep_pod = operated.owner_kind.takes_effect is not TakesEffect.BY_ITSELF
     if isinstance(workload, StatefulSet) and may_keep_pod and not workload.replaces_waiting_pods:
         wait_command = await_revision_command(
             workload.namespace, workload.name, workload.status.update_revision
@@ -216,7 +218,7 @@ def with_deletion(steps: list[Lasting], edits: Sequence[Edit], wording: Wording)
     deletion = replace(deletion, prerequisite=wait_command)
     other_steps = (lasting for lasting in steps if lasting.step.code != deletion.code)
     notes = (Row(Label.NOTE, replacement.delay),) if replacement.delay else ()
-    return [*other_steps, Lasting(deletion, notes)]
+    return [*other_steps, LastingStep(deletion, notes)]
 
 
 def _is_refused_by_kueue(step: Step, item: Object, wording: Wording) -> bool:
@@ -226,11 +228,15 @@ def _is_refused_by_kueue(step: Step, item: Object, wording: Wording) -> bool:
     from kschedx.model.cluster.kueue_webhook import refused_by_kueue
     from kschedx.model.ecosystem.kueue_integrations import integration_of
 
-    after = apply_patch(item, step.patch) if integration_of(item.kind_name).keeps_pods else item
+    after = (
+        apply_patch(item, step.patch)
+        if integration_of(item.kind_name).has_fixed_pod_shape
+        else item
+    )
     return any(refused_by_kueue(item, after, wording.cluster.snapshot))
 
 
-def template_source(manual: ManualStep, wording: Wording) -> Lasting:
+def make_manual_step_lasting(manual: ManualStep, wording: Wording) -> LastingStep:
     """Return where to make a manual change of a template that an operator or a tool manages."""
     pod = wording.pod
     snapshot = wording.cluster.snapshot
@@ -241,7 +247,7 @@ def template_source(manual: ManualStep, wording: Wording) -> Lasting:
             return _redirect_to_custom_resource(
                 step, [manual], operated, wording, is_pods_owner=True
             )
-        return Lasting(
+        return LastingStep(
             step, (Row(Label.IN_GIT, f"change custom resource {operated}, which manages the pod"),)
         )
     top_owner = top_controller_of(pod, snapshot)
@@ -252,12 +258,12 @@ def template_source(manual: ManualStep, wording: Wording) -> Lasting:
     )
     item = find_object(target, snapshot)
     source = managed_by(item, snapshot) if item is not None else None
-    return Lasting(step, _source_rows(source))
+    return LastingStep(step, _source_rows(source))
 
 
 def _redirect_to_autoscaler(
     step: Step, replicas: int | None, item: Object | None, wording: Wording
-) -> Lasting | None:
+) -> LastingStep | None:
     """Redirect a step that scales `item` to `replicas` to the autoscaler that would revert it.
 
     Return None if the step does not scale anything, or if the workload has no autoscaler.
@@ -271,12 +277,17 @@ def _redirect_to_autoscaler(
     if not grows and 0 < replicas < scaler.maximum:
         workload = f"{target.kind} {wording.name(f'{target.namespace}/{target.name}')}"
         rows = (*lower_maximum_rows(scaler, replicas, workload, item, snapshot), *rows)
-    return Lasting(replace(step, scaled_by=name, command=command, patch=()), rows)
+    return LastingStep(replace(step, scaled_by=name, command=command, patch=()), rows)
 
 
 def _redirect_to_custom_resource(
-    step: Step, edits: Sequence[Edit], operated: Operated, wording: Wording, *, is_pods_owner: bool
-) -> Lasting:
+    step: Step,
+    edits: Sequence[Edit],
+    operated: OperatorResource,
+    wording: Wording,
+    *,
+    is_pods_owner: bool,
+) -> LastingStep:
     """Redirect a step to the custom resource `operated`, whose operator would revert it.
 
     `edits` are the fix's edits of that resource so far, and end with the step's edit if it has one.
@@ -287,7 +298,7 @@ def _redirect_to_custom_resource(
     if is_pods_owner and edits:
         rule_source, rule_fields = _find_source_of_node_rules(edits[-1], wording)
         operated = rule_source or operated
-    if operated.known.instead:
+    if operated.owner_kind.fallback_advice:
         return _advise_without_field(step, operated, wording.pod)
 
     pod = wording.pod
@@ -300,7 +311,7 @@ def _redirect_to_custom_resource(
     if can_patch and resource and not resource.metadata.controller:
         from kschedx.advice.commands.resource_patch import resource_patch
 
-        part = part_of(operated, pod)
+        part = part_name_of(operated, pod)
         patch = resource_patch(resource, part, pod, edits)
         if len(edits) > 1:
             joint_patch = resource_patch(resource, part, pod, edits, first=0)
@@ -320,21 +331,26 @@ def _redirect_to_custom_resource(
         step = replace(step, joint_command=joint_patch.command)
     if source:
         step = replace(step, deployed_by=source.name)
-    advice = Lasting(step, tuple(rows), change.diff)
+    advice = LastingStep(step, tuple(rows), change.diff)
     if not is_pods_owner:
         return advice
     return _with_effect_on_pods(advice, edit, change.settings, operated, wording)
 
 
-def _advise_without_field(step: Step, operated: Operated, pod: Pod) -> Lasting:
+def _advise_without_field(step: Step, operated: OperatorResource, pod: Pod) -> LastingStep:
     """Say what to do instead, for a custom resource that has no fields for its pods' settings."""
-    rows = [Row(Label.NOTE, f"{operated} has no field for that, so {operated.known.instead}")]
+    rows = [
+        Row(
+            Label.NOTE,
+            f"{operated} has no field for that, so {operated.owner_kind.fallback_advice}",
+        )
+    ]
     if isinstance(step.edit, PodEdit) and (diff := _pod_diff(step.edit, pod, "the Pod")):
         rows.append(diff.row)
-    return Lasting(replace(step, owner=str(operated), command=""), tuple(rows))
+    return LastingStep(replace(step, owner=str(operated), command=""), tuple(rows))
 
 
-def _is_patch_enough(operated: Operated, wording: Wording) -> bool:
+def _is_patch_enough(operated: OperatorResource, wording: Wording) -> bool:
     """Return whether a patch of the custom resource could make the whole change.
 
     A patch changes one set of pods in the resource as it is stored now. It has no effect while a
@@ -342,12 +358,12 @@ def _is_patch_enough(operated: Operated, wording: Wording) -> bool:
     """
     recreate_job = RecreateJob.of(wording.pod, wording.cluster.snapshot)
     old_job_stays = recreate_job and not recreate_job.step(wording.pod, wording.cluster).command
-    changes_several_sets = wording.several_sets and operated.known.parts
+    changes_several_sets = wording.several_sets and operated.owner_kind.parts
     return not (old_job_stays or wording.planned or changes_several_sets)
 
 
 def _where_to_change_row(
-    step: Step, operated: Operated, change: "_ResourceChange", command: str
+    step: Step, operated: OperatorResource, change: "_ResourceChange", command: str
 ) -> Row:
     """Return the row that names the custom resource and its field. `command` patches that."""
     assert step.target is not None
@@ -360,21 +376,21 @@ def _where_to_change_row(
 
 
 def _caveat_rows(
-    operated: Operated, printed_patch: ResourcePatch | None, wording: Wording
+    operated: OperatorResource, printed_patch: ResourcePatch | None, wording: Wording
 ) -> Iterator[Row]:
     """Yield the reasons why a change of the custom resource may not work as described."""
-    if operated.known.resource and (operated.group, operated.kind) not in COMPARED:
+    if operated.owner_kind.resource and (operated.group, operated.kind) not in COMPARED_OPERATORS:
         yield Row(Label.UNSURE, NOT_COMPARED, is_detail=True)
     # A tuple is a JSON patch, which is used only if items of a list change.
     if wording.new and printed_patch and isinstance(printed_patch.change, tuple):
         yield Row(Label.IN_GIT, "add it there too, as applying that replaces the whole list")
-    if pause := pause_of(operated, wording.pod.namespace, wording.cluster.snapshot):
+    if pause := describe_pause(operated, wording.pod.namespace, wording.cluster.snapshot):
         yield Row(Label.NOTE, f"{pause}, so the change waits until you resume it")
 
 
 def _find_source_of_node_rules(
     edit: Edit, wording: Wording
-) -> tuple[Operated | None, tuple[str, ...]]:
+) -> tuple[OperatorResource | None, tuple[str, ...]]:
     """Return the custom resource and the fields that state the node rules which an edit changes.
 
     Return (None, ()) if the edit changes no node rule, or if the origin of one is not known.
@@ -401,7 +417,7 @@ class _ResourceChange(Record):
 
 
 def _resource_change(
-    edit: Edit | None, operated: Operated, wording: Wording, rule_fields: Sequence[str]
+    edit: Edit | None, operated: OperatorResource, wording: Wording, rule_fields: Sequence[str]
 ) -> _ResourceChange:
     """Translate an edit of a pod into a change of its custom resource.
 
@@ -409,13 +425,13 @@ def _resource_change(
     """
     from kschedx.advice.commands.resource_patch import ResourceFields, changed_settings
 
-    owner_kind = operated.known
+    owner_kind = operated.owner_kind
     pod = wording.pod
     snapshot = wording.cluster.snapshot
     fields = ResourceFields.of(operated, pod, snapshot)
     if wording.several_sets and owner_kind.parts:
         # Without one particular set of pods, the field's name has a placeholder for the set.
-        fields = replace(fields, pods=None)
+        fields = replace(fields, pod_set=None)
 
     diff = None
     settings = [REPLICAS] if edit is not None and edit.scales_to is not None else []
@@ -428,9 +444,9 @@ def _resource_change(
             f".{NODE_AFFINITY}" in field or field.endswith(SELECTOR) for field in rule_fields
         )
         if owner_kind.pod_spec and settings and are_pod_spec_fields:
-            before = fields.without_copies(before, snapshot)
-            after = fields.without_copies(after, snapshot)
-            diff = diff_of(str(operated), before, after, fields.pod_spec)
+            before = fields.without_copied_resources(before, snapshot)
+            after = fields.without_copied_resources(after, snapshot)
+            diff = diff_of(str(operated), before, after, fields.pod_spec_path)
     elif isinstance(edit, ManualStep) and edit.prefers_anti_affinity:
         # A manual step has no pod after it, so describe the removal of a required term.
         settings = [ANTI_AFFINITY]
@@ -471,7 +487,11 @@ def _effect_diff(step: Step, change: _ResourceChange, wording: Wording) -> Diff 
     if isinstance(edit, PodEdit):
         return _pod_diff(edit, wording.pod, f"{_MUST_PRODUCE} Pod")
     item = find_object(step.target, wording.cluster.snapshot) if step.target else None
-    if item is not None and step.patch and (after := patched(as_document(item), step.patch)):
+    if (
+        item is not None
+        and step.patch
+        and (after := patched_document(as_document(item), step.patch))
+    ):
         return diff_of(f"{_MUST_PRODUCE} {item.kind_name}", as_document(item), after)
     if edit is not None and edit.scales_to is not None:
         return Diff("its number of pods", "", (f"+ {change.fields or REPLICAS}: {edit.scales_to}",))
@@ -479,14 +499,14 @@ def _effect_diff(step: Step, change: _ResourceChange, wording: Wording) -> Diff 
 
 
 def _with_effect_on_pods(
-    advice: Lasting,
+    advice: LastingStep,
     edit: Edit | None,
     settings: Sequence[str],
-    operated: Operated,
+    operated: OperatorResource,
     wording: Wording,
-) -> Lasting:
+) -> LastingStep:
     """Add how a change of the resource reaches the pod, and what it does to the running pods."""
-    effect = operated.known.then
+    effect = operated.owner_kind.takes_effect
     pod = wording.pod
     snapshot = wording.cluster.snapshot
     rows = list(advice.rows)
@@ -520,7 +540,7 @@ def _with_effect_on_pods(
     return replace(advice, rows=tuple(rows), may_keep_pod=may_keep_pod)
 
 
-def _has_ready_pod(operated: Operated, wording: Wording) -> bool:
+def _has_ready_pod(operated: OperatorResource, wording: Wording) -> bool:
     """Return whether the custom resource, in the namespace of the fix's pod, has a Ready pod."""
     snapshot = wording.cluster.snapshot
     namespace = wording.pod.namespace

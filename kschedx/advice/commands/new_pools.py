@@ -11,15 +11,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, Self
 
 from kschedx.advice.edits.accept_new_pool import AcceptNewPool
-from kschedx.advice.edits.added_nodes import (
-    NEW_DOMAIN,
-    AddNode,
-    had_node_in_zone_of_volume,
-    required_label_keys,
-)
+from kschedx.advice.edits.added_nodes import NEW_DOMAIN_PREFIX, AddNode, had_node_in_zone_of_volume
 from kschedx.advice.edits.cloud_pools import CloudPool, lookup_rows
 from kschedx.advice.edits.edit import Step, Wording
 from kschedx.advice.edits.moves import replicas
+from kschedx.advice.edits.required_labels import required_label_keys
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import join_all, noun_and_names
@@ -35,7 +31,7 @@ from kschedx.model.ecosystem.clouds import (
     NEW_POOL,
     Values,
     cloud_of,
-    plain_names,
+    safe_names,
 )
 from kschedx.model.ecosystem.karpenter import INSTANCE_TYPE
 from kschedx.model.ecosystem.machine_api import (
@@ -46,10 +42,10 @@ from kschedx.model.ecosystem.machine_api import (
 )
 from kschedx.model.ecosystem.node_kinds import MACHINE_LABELS, OS_LABELS
 from kschedx.model.ecosystem.pool_options import (
+    CLOUD_LABEL_KEY,
     GKE_GPU_TYPE,
+    KUBERNETES_LABEL_KEY,
     NVIDIA_GPU,
-    OF_CLOUD,
-    OF_KUBERNETES,
     POOL_OPTIONS,
     PoolOption,
     PoolOptions,
@@ -59,11 +55,11 @@ _SAFE_LABEL_OR_TAINT: Final = lazy_compile(r"\w[\w./-]*=[\w.-]*(:\w+)?", re.ASCI
 """Matches a label or a taint that is safe to put into a cloud's command line as it is."""
 
 
-def joins_pool(edit: AddNode, wording: Wording) -> bool:
+def can_join_existing_pool(edit: AddNode, wording: Wording) -> bool:
     """Return whether the pool of the copied node can add the edit's nodes, in their zone."""
     if edit.needs_new_pool:
         return False
-    zones = wording.target_pools.all_pools.by_node[edit.like].zones
+    zones = wording.target_pools.all_pools.by_node[edit.copied_node].zones
     zone = edit.added_nodes(wording).zone
     return zone in ("", *zones) or had_node_in_zone_of_volume(edit, wording)
 
@@ -73,7 +69,7 @@ class NewPool(Record, dict=True):
 
     edit: AddNode
     wording: Wording
-    model: CloudPool
+    source_pool: CloudPool
     """The existing pool of the copied node, which gives the cloud and the cluster's names."""
     node: Node
     """One of the new nodes."""
@@ -81,7 +77,7 @@ class NewPool(Record, dict=True):
     @classmethod
     def of(cls, edit: AddNode, wording: Wording) -> Self | None:
         """Return the pool for the edit's nodes; None if no command is known to create it."""
-        model = CloudPool.of(edit.like, wording.cluster)
+        model = CloudPool.of(edit.copied_node, wording.cluster)
         if model is None or not model.kind.create:
             return None
         pool = cls(edit, wording, model, edit.empty_node(wording.cluster).node)
@@ -90,14 +86,14 @@ class NewPool(Record, dict=True):
 
     @property
     def _cloud_options(self) -> PoolOptions:
-        return POOL_OPTIONS[self.model.kind.cloud.name]
+        return POOL_OPTIONS[self.source_pool.kind.cloud.name]
 
     @property
     def name(self) -> str:
         """The pool's name: the one that the pod selects, or else the placeholder `NEW_POOL`."""
         name_labels = self._cloud_options.name_labels
         names = (("name", value) for key, value in self.edit.labels if key in name_labels)
-        return plain_names(names).get("name", NEW_POOL)
+        return safe_names(names).get("name", NEW_POOL)
 
     @cached_property
     def _required_labels(self) -> Mapping[str, str]:
@@ -121,7 +117,7 @@ class NewPool(Record, dict=True):
         marks = {
             *_format_labels(self._required_labels),
             *self._extended_resources,
-            *dict(self.edit.room),
+            *dict(self.edit.larger_resources),
         }
         taint_keys = (taint.key for taint in self.node.spec.taints)
         machine_and_taint_keys = (*OS_LABELS, *MACHINE_LABELS, *taint_keys)
@@ -134,8 +130,8 @@ class NewPool(Record, dict=True):
         )
         by_flag: dict[str, PoolOption] = {}
         for option in self._cloud_options.options:
-            if marks.issuperset(option.marks):
-                flag = option.words.split()[0]
+            if marks.issuperset(option.applies_to):
+                flag = option.arguments.split()[0]
                 by_flag.setdefault(flag, option)
         return list(by_flag.values())
 
@@ -144,7 +140,7 @@ class NewPool(Record, dict=True):
         """The required labels that do not follow from the pool's name, location and machines."""
         implied_keys = {*OS_LABELS, *MACHINE_LABELS, HOSTNAME}
         for option in self._options:
-            implied_keys.update(mark.partition("=")[0] for mark in option.marks)
+            implied_keys.update(mark.partition("=")[0] for mark in option.applies_to)
         labels = {}
         for key, value in self._required_labels.items():
             if is_zone_label(key) or key in self._cloud_options.name_labels:
@@ -161,12 +157,12 @@ class NewPool(Record, dict=True):
         return [taint for taint in self.node.spec.taints if taint.key not in automatic_keys]
 
     @property
-    def later_labels(self) -> Mapping[str, str]:
+    def labels_to_add_by_kubectl(self) -> Mapping[str, str]:
         """The labels that the pool cannot set, but that kubectl can add to its nodes afterwards."""
         return {
             key: value
             for key, value in self._labels.items()
-            if OF_KUBERNETES.match(key) and not OF_CLOUD.match(key)
+            if KUBERNETES_LABEL_KEY.match(key) and not CLOUD_LABEL_KEY.match(key)
         }
 
     def rows(self) -> Iterator[Row]:
@@ -184,7 +180,7 @@ class NewPool(Record, dict=True):
         if self.name != NEW_POOL:
             return  # the pod already selects the new pool's name
         pod = self.wording.pod
-        is_old_pool_too_small = dict(self.edit.room).keys() - {PODS}
+        is_old_pool_too_small = dict(self.edit.larger_resources).keys() - {PODS}
         has_other_replicas = (
             pod.metadata.controller and len([*replicas(pod, self.wording.cluster)]) != 1
         )
@@ -196,20 +192,20 @@ class NewPool(Record, dict=True):
             if edit.apply_to_pod(pod) != pod:
                 yield edit
 
-    def fill(self, step: Step, maximum: int = 0) -> Step:
+    def add_command_to(self, step: Step, maximum: int = 0) -> Step:
         """Return the step with the command that creates the pool.
 
         With a `maximum`, the pool starts empty, and the autoscaler grows it up to that size.
         """
         edit = self.edit
-        kind = self.model.kind
+        kind = self.source_pool.kind
         zone = edit.added_nodes(self.wording).zone
         if kind.cloud is GOOGLE:  # or else each of the cluster's zones gets that many nodes
-            zone = zone or self.node.labels.get(ZONE, NEW_DOMAIN)
+            zone = zone or self.node.labels.get(ZONE, NEW_DOMAIN_PREFIX)
         labels = _format_labels(
             {key: value for key, value in self._labels.items() if not _is_reserved(key)}
         )
-        old_zones = self.wording.target_pools.all_pools.by_node[edit.like].zones
+        old_zones = self.wording.target_pools.all_pools.by_node[edit.copied_node].zones
         values = {
             "new_pool": self.name,
             **self._machine_values(),
@@ -222,25 +218,28 @@ class NewPool(Record, dict=True):
         }
         if kind is EKS and zone:
             values["subnet_id"] = "SUBNET_IN_ZONE"
-        template = " ".join((kind.create, *(option.words for option in self._options)))
-        step = self.model.fill(step, (template,), values)
+        template = " ".join((kind.create, *(option.arguments for option in self._options)))
+        step = self.source_pool.add_commands_to(step, (template,), values)
         return replace(step, hints=(*self._hint_rows(), *step.hints))
 
     def _machine_values(self) -> Values:
         """Return the command's values for the machine type, its GPUs and its maximum of pods."""
         changed_labels = dict(self.edit.labels)
-        larger_resources = dict(self.edit.room)
+        larger_resources = dict(self.edit.larger_resources)
         # If the cloud has an option for the number of pods, more of them need no other machine.
-        has_max_pods_option = any(PODS in option.marks for option in self._options)
+        has_max_pods_option = any(PODS in option.applies_to for option in self._options)
         needs_larger_machine = larger_resources.keys() - ({PODS} if has_max_pods_option else set())
         needs_other_machine = needs_larger_machine or changed_labels.keys() & MACHINE_LABELS
         labels = changed_labels if needs_other_machine else self.node.labels
         machine_type = labels.get(INSTANCE_TYPE, "")  # if empty, the command gets a placeholder
         gpu_type = self.node.labels.get(GKE_GPU_TYPE, "")
-        allocatable = {**self.wording.cluster.nodes[self.edit.like].allocatable, **larger_resources}
+        allocatable = {
+            **self.wording.cluster.nodes[self.edit.copied_node].allocatable,
+            **larger_resources,
+        }
         gpus = allocatable.get(NVIDIA_GPU) or 1
         return {
-            **plain_names((("machine_type", machine_type), ("gpu_type", gpu_type))),
+            **safe_names((("machine_type", machine_type), ("gpu_type", gpu_type))),
             "gpus": 1 << (gpus - 1).bit_length(),  # GKE attaches 1, 2, 4, 8 or 16
             "max_pods": larger_resources.get(PODS, 0),
         }
@@ -249,7 +248,7 @@ class NewPool(Record, dict=True):
         """Yield what the user should know before running the command."""
         nodes = self.wording.cluster.nodes.values()
         unset = _format_labels(
-            {key: value for key, value in self._labels.items() if OF_CLOUD.match(key)}
+            {key: value for key, value in self._labels.items() if CLOUD_LABEL_KEY.match(key)}
         )
         if unset:
             yield Row(Label.UNSURE, f"whether its nodes get {join_all(unset)}, which no pool sets")
@@ -263,7 +262,7 @@ class NewPool(Record, dict=True):
 
 def _is_reserved(key: str) -> bool:
     """Return whether a label's key is in a domain of a cloud, a node agent or Kubernetes."""
-    return bool(OF_CLOUD.match(key) or OF_KUBERNETES.match(key))
+    return bool(CLOUD_LABEL_KEY.match(key) or KUBERNETES_LABEL_KEY.match(key))
 
 
 def _format_labels(labels: Mapping[str, str]) -> list[str]:
@@ -276,14 +275,14 @@ def _format_taint(taint: Taint) -> str:
 
 def _zone_values(zone: str, old_zones: Sequence[str]) -> Values:
     """Return the command's values for the zone. If `zone` is empty, any zone will do."""
-    if zone.startswith(NEW_DOMAIN):
+    if zone.startswith(NEW_DOMAIN_PREFIX):
         return {}  # the zone is yet to be chosen, so the command keeps its placeholders
     # AKS takes zones as numbers, such as 1 for "eastus-1". In a region without zones, the label is
     # a fault domain, which does not match.
     zones = [zone] if zone else old_zones
     matches = (re.fullmatch(r".+-(\d)", name) for name in zones)
     numbers = tuple(match[1] for match in matches if match)
-    zone_name = plain_names([("zone", zone)]) if zone else {"zone": ""}
+    zone_name = safe_names([("zone", zone)]) if zone else {"zone": ""}
     return {**zone_name, "zone_number": numbers or ""}
 
 
@@ -319,7 +318,7 @@ def with_machine_set(step: Step, edit: AddNode, wording: Wording, maximum: int =
     size, labels and taints. With a `maximum`, the new MachineSet starts empty and gets a
     MachineAutoscaler.
     """
-    pool = CloudPool.of(edit.like, wording.cluster)
+    pool = CloudPool.of(edit.copied_node, wording.cluster)
     if pool is None or pool.kind is not OPENSHIFT:
         return None
     machine = _machine_spec_changes(edit, wording)
@@ -358,18 +357,18 @@ def _machine_spec_changes(edit: AddNode, wording: Wording) -> dict[str, Any] | N
     """
     labels = dict(edit.labels)
     node = edit.empty_node(wording.cluster).node
-    machine_type = labels.pop(INSTANCE_TYPE, "MACHINE_TYPE" if edit.room else "")
+    machine_type = labels.pop(INSTANCE_TYPE, "MACHINE_TYPE" if edit.larger_resources else "")
     # Another zone would need its subnet, and another platform its machine image.
     changes_zone_or_platform = any(
         is_zone_label(key) or key in (*OS_LABELS, *MACHINE_LABELS) for key in labels
     )
-    cloud = cloud_of(wording.cluster.nodes[edit.like].node)
-    if changes_zone_or_platform or edit.worker or (machine_type and cloud is None):
+    cloud = cloud_of(wording.cluster.nodes[edit.copied_node].node)
+    if changes_zone_or_platform or edit.as_worker or (machine_type and cloud is None):
         return None
     spec: dict[str, Any] = {}
     if labels:
         node_labels = {
-            key: "NEW_VALUE" if value.startswith(NEW_DOMAIN) else value
+            key: "NEW_VALUE" if value.startswith(NEW_DOMAIN_PREFIX) else value
             for key, value in labels.items()
         }
         spec["metadata"] = {"labels": node_labels}

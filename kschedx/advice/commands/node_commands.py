@@ -10,11 +10,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import zip_longest
 from typing import Final
 
-from kschedx.advice.commands.new_pools import NewPool, joins_pool, with_machine_set
-from kschedx.advice.edits.added_nodes import NEW_DOMAIN, AddNode
+from kschedx.advice.commands.new_pools import NewPool, can_join_existing_pool, with_machine_set
+from kschedx.advice.edits.added_nodes import NEW_DOMAIN_PREFIX, AddNode
 from kschedx.advice.edits.autoscaler import AddNodeGroup
 from kschedx.advice.edits.cloud_pools import CloudPool
-from kschedx.advice.edits.edit import Edits, Step, Wording, kind_of
+from kschedx.advice.edits.edit import Edits, Step, Wording, remedy_kind_of
 from kschedx.advice.edits.nodes import LabelNode
 from kschedx.advice.kubectl.pool_growth import PoolResize
 from kschedx.advice.remedy_kinds import RemedyKind
@@ -23,7 +23,7 @@ from kschedx.base.words import inflect, join_all
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.placement import ZONE
 from kschedx.model.cluster.printed_commands import join_commands, kubectl
-from kschedx.model.ecosystem.clouds import GOOGLE, cloud_command, plain_names
+from kschedx.model.ecosystem.clouds import GOOGLE, cloud_command, safe_names
 from kschedx.model.ecosystem.node_kinds import ADD_MINIKUBE_NODE, MINIKUBE_PROFILE, POOL_LABELS
 
 _NEW_SIZE: Final = "NEW_SIZE"
@@ -73,19 +73,21 @@ def _with_add_command(
 
     `node_edits` are all edits of the fix that add nodes.
     """
-    profile = wording.cluster.nodes[edit.like].labels.get(MINIKUBE_PROFILE, "")
-    are_few_plain_copies = not (edit.room or edit.labels) and edit.count <= _MAX_LOCAL_NODES
-    if are_few_plain_copies and (names := plain_names([("profile", profile)])):
+    profile = wording.cluster.nodes[edit.copied_node].labels.get(MINIKUBE_PROFILE, "")
+    are_few_plain_copies = (
+        not (edit.larger_resources or edit.labels) and edit.count <= _MAX_LOCAL_NODES
+    )
+    if are_few_plain_copies and (names := safe_names([("profile", profile)])):
         commands = [cloud_command(ADD_MINIKUBE_NODE, names)] * edit.count
         return replace(step, command=join_commands(commands)), []
-    if not joins_pool(edit, wording):
+    if not can_join_existing_pool(edit, wording):
         return _with_new_pool_command(step, edit, wording)
     # A command sets the size of a pool, so it must count all nodes that the fix adds to that pool.
     pool_edits = [
         other
         for other in node_edits
         if _size_setting_key(other, wording) == _size_setting_key(edit, wording)
-        and joins_pool(other, wording)
+        and can_join_existing_pool(other, wording)
     ]
     return _with_resize_command(step, edit, pool_edits, wording)
 
@@ -97,10 +99,14 @@ def _with_resize_command(
     additions = [pool_edit.added_nodes(wording) for pool_edit in pool_edits]
     growth = edit.growth(additions, wording)
     count = sum(addition.count for addition in additions)
-    pool = CloudPool.of(edit.like, wording.cluster, growth.group, has_total=growth.has_total)
+    pool = CloudPool.of(
+        edit.copied_node, wording.cluster, growth.group, has_total=growth.has_total_limits
+    )
     # `growth.group` is set only if Cluster Autoscaler manages the pool. A higher maximum does not
     # help if the autoscaler adds no node for these pods, or if the maximum is high enough already.
-    raises_minimum = bool(growth.group) and (edit.by_minimum or growth.limit <= growth.maximum)
+    raises_minimum = bool(growth.group) and (
+        edit.needs_higher_minimum or growth.limit <= growth.maximum
+    )
     # With `count_at_once`, the nodes must join one at a time, which one command cannot ensure.
     if pool is None or edit.count_at_once:
         note = f"also scale it to {growth.size}: by default, a higher minimum adds no node"
@@ -109,13 +115,15 @@ def _with_resize_command(
     rows = [*_zone_rows(pool_edits, growth, pool, wording)]
     limits = {"minimum": growth.limit, "maximum": max(growth.limit, growth.maximum)}
     if raises_minimum:
-        step = pool.fill(step, pool.kind.minimum, {**limits, "size": growth.size})
+        step = pool.add_commands_to(step, pool.kind.minimum, {**limits, "size": growth.size})
     elif growth.group:
-        return pool.fill(step, (pool.kind.maximum,), {**limits, "minimum": growth.minimum}), rows
+        return pool.add_commands_to(
+            step, (pool.kind.maximum,), {**limits, "minimum": growth.minimum}
+        ), rows
     elif (size := _new_size(pool, growth, count, wording)) is None:
         return _with_unknown_size(step, edit, count, pool, wording), rows
     else:
-        step = pool.fill(step, (pool.kind.resize,), {"size": size})
+        step = pool.add_commands_to(step, (pool.kind.resize,), {"size": size})
         if maximum_option := pool.kind.with_maximum.format(size=size):
             # The note is only for --details: if the option is needed, the cloud says so.
             note = f"if the group's maximum is lower, append {maximum_option}"
@@ -128,8 +136,8 @@ def _with_resize_command(
 
 def _size_setting_key(edit: AddNode, wording: Wording) -> object:
     """Return a key that is equal for edits whose nodes are added by changing the same size."""
-    pool = wording.target_pools.all_pools.by_node[edit.like]
-    cloud_pool = CloudPool.of(edit.like, wording.cluster) if pool.maximum is None else None
+    pool = wording.target_pools.all_pools.by_node[edit.copied_node]
+    cloud_pool = CloudPool.of(edit.copied_node, wording.cluster) if pool.maximum is None else None
     return cloud_pool if cloud_pool and cloud_pool.kind.sizes else pool.name
 
 
@@ -157,14 +165,14 @@ def _with_unknown_size(
         confirm = cloud_command(pool.kind.sizes, pool.names)
         size = f"its size, plus {count}"
     elif pool.kind.cloud is GOOGLE:
-        zone_count = len(wording.target_pools.all_pools.by_node[edit.like].zones) or 1
+        zone_count = len(wording.target_pools.all_pools.by_node[edit.copied_node].zones) or 1
         count_per_zone = count if edit.added_nodes(wording).zone else math.ceil(count / zone_count)
         size = f"the most nodes in one zone, plus {count_per_zone}"
         if zone_count > 1:
             size += ". GKE gives each zone that size"
     elif maximum_option := pool.kind.with_maximum.format(size=_NEW_SIZE):
         size += f". Above the maximum, append {maximum_option}"
-    step = pool.fill(step, (pool.kind.resize,), {"size": _NEW_SIZE})
+    step = pool.add_commands_to(step, (pool.kind.resize,), {"size": _NEW_SIZE})
     return replace(step, confirm=confirm, look_for=f"{_NEW_SIZE}: {size}")
 
 
@@ -173,7 +181,7 @@ def _zone_rows(
 ) -> Iterator[Row]:
     """Yield a warning if the command cannot choose the zone that the nodes must be in."""
     needed = sorted({edit.added_nodes(wording).zone for edit in edits} - {""})
-    zones = sorted({*wording.target_pools.all_pools.by_node[edits[0].like].zones, *needed})
+    zones = sorted({*wording.target_pools.all_pools.by_node[edits[0].copied_node].zones, *needed})
     # A node group that is named after the needed zone is taken to be only in that zone.
     is_named_after_zone = len(needed) == 1 and needed[0] in pool.names.get("name", growth.group)
     # GKE grows every zone of a pool, and so also the needed one.
@@ -194,13 +202,13 @@ def _with_new_pool_command(
     """
     pool = NewPool.of(edit, wording)
     if pool is not None:
-        if maximum and pool.later_labels:
-            labels = join_all(list(pool.later_labels))
+        if maximum and pool.labels_to_add_by_kubectl:
+            labels = join_all(list(pool.labels_to_add_by_kubectl))
             note = (
                 f"a pool cannot give its nodes {labels}, so each new node needs that label from you"
             )
             return step, [Row(Label.NOTE, note)]
-        return pool.fill(step, maximum), list(pool.rows())
+        return pool.add_command_to(step, maximum), list(pool.rows())
 
     selected_pool_labels = wording.pod.spec.node_selector.keys() & POOL_LABELS
     selects_old_pool = selected_pool_labels - dict(edit.labels).keys()
@@ -213,11 +221,11 @@ def _with_new_pool_command(
 def _label_steps(edit: AddNode, wording: Wording) -> Iterator[Step]:
     """Yield the step that gives new nodes the labels that their pool does not give."""
     labels: Mapping[str, str] = edit.extra_labels(wording)
-    if not joins_pool(edit, wording):
+    if not can_join_existing_pool(edit, wording):
         pool = NewPool.of(edit, wording)
-        labels = pool.later_labels if pool else {}
+        labels = pool.labels_to_add_by_kubectl if pool else {}
     pairs = [
-        f"{key}={'NEW_VALUE' if value.startswith(NEW_DOMAIN) else value}"
+        f"{key}={'NEW_VALUE' if value.startswith(NEW_DOMAIN_PREFIX) else value}"
         for key, value in labels.items()
     ]
     if pairs:
@@ -227,21 +235,21 @@ def _label_steps(edit: AddNode, wording: Wording) -> Iterator[Step]:
 
 def _list_nodes_command(edit: AddNode, wording: Wording) -> str:
     """Return the command that lists the nodes of the copied node's pool, with their zones."""
-    labels = wording.cluster.nodes[edit.like].labels
+    labels = wording.cluster.nodes[edit.copied_node].labels
     pool_labels = [f"{key}={labels[key]}" for key in POOL_LABELS if labels.get(key)]
     selector = ("-l", pool_labels[0]) if pool_labels else ()
     zone_column = ("-L", ZONE) if ZONE in labels else ()
     return kubectl("get", "nodes", *selector, *zone_column)
 
 
-def kind_of_growth(kind: RemedyKind, edits: Edits, wording: Wording) -> RemedyKind:
+def refine_kind_by_pools(kind: RemedyKind, edits: Edits, wording: Wording) -> RemedyKind:
     """Return the kind of a fix, corrected by what is known about the pools that it grows.
 
     `GROW_POOL` becomes `NEW_POOL` if a pool cannot add the nodes. `ADD_MACHINES`, which means that
     there is no command, is withdrawn if commands turn out to exist.
     """
     node_edits = [edit for edit in edits if isinstance(edit, AddNode)]
-    if not all(joins_pool(edit, wording) for edit in node_edits):
+    if not all(can_join_existing_pool(edit, wording) for edit in node_edits):
         # For example, the pool has no node in the zone that the pod needs.
         return RemedyKind.NEW_POOL if kind is RemedyKind.GROW_POOL else kind
     if kind is not RemedyKind.ADD_MACHINES or not node_edits:
@@ -249,6 +257,6 @@ def kind_of_growth(kind: RemedyKind, edits: Edits, wording: Wording) -> RemedyKi
     for edit in node_edits:
         # Only the autoscaler's status names some pools, such as those of Cluster API.
         group = edit.growth([edit.added_nodes(wording)], wording).group
-        if not (group and CloudPool.of(edit.like, wording.cluster, group)):
+        if not (group and CloudPool.of(edit.copied_node, wording.cluster, group)):
             return kind
-    return kind_of(edits)
+    return remedy_kind_of(edits)

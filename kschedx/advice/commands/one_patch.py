@@ -7,7 +7,7 @@ rollouts, and the first would still be stuck. One patch makes only one new revis
 from collections.abc import Iterator, Sequence
 
 from kschedx.advice.edits.edit import PodEdit, Step
-from kschedx.advice.kubectl.recreation import recreatable, recreate_command
+from kschedx.advice.kubectl.recreation import find_recreatable, recreate_command
 from kschedx.base.record import replace
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.printed_commands import patch_command
@@ -50,6 +50,6 @@ def _joint_command(steps: Sequence[Step], pod: Pod, snapshot: Snapshot) -> str:
     assert last.target is not None
     patch = tuple(operation for step in steps for operation in step.patch)
     # The pod spec of a Pod or Job is immutable, so such an object is recreated with the patch.
-    if item := recreatable(last.target, pod, snapshot):
+    if item := find_recreatable(last.target, pod, snapshot):
         return recreate_command(item, patch, snapshot)
     return patch_command(last.target.kind, last.target.namespace, last.target.name, patch)

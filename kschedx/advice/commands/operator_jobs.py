@@ -11,19 +11,19 @@ from typing import ClassVar, Final, Self
 from kschedx.advice.edits.edit import Cost, Edit, Step, Wording
 from kschedx.advice.edits.manual import LOSES_DATA
 from kschedx.advice.kubectl import checks
-from kschedx.advice.kubectl.recreation import still_waits
+from kschedx.advice.kubectl.recreation import still_waits_command
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.words import noun_and_names
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.cluster.claims import claim_name
-from kschedx.model.cluster.operators import Operated, operator_of_pod
+from kschedx.model.cluster.operators import OperatorResource, operator_of_pod
 from kschedx.model.cluster.ownership import workload_kind
 from kschedx.model.cluster.printed_commands import join_commands, kubectl
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.change_effects import TakesEffect
-from kschedx.model.ecosystem.compared_operators import COMPARED, Additions
+from kschedx.model.ecosystem.compared_operators import COMPARED_OPERATORS, OperatorAdditions
 from kschedx.model.snapshot.snapshot import Snapshot
 
 _KEEPS_JOB: Final = (TakesEffect.BY_ITSELF, TakesEffect.AFTER_DELETION)
@@ -38,7 +38,7 @@ class RecreateJob(Edit):
     cost: ClassVar[Cost] = Cost.REPAIRED
     job: str
     """The name of the Job."""
-    owner: Operated
+    owner: OperatorResource
     """The custom resource for which the operator has made the Job."""
     with_claims: bool | None
     """Whether the Job's claims must be deleted too; None if not tested with the real operator."""
@@ -50,10 +50,12 @@ class RecreateJob(Edit):
         """Return the edit for the pod's Job; None unless an operator's Job would stay as it is."""
         job = pod.metadata.controller
         operated = operator_of_pod(pod, snapshot) if workload_kind(job).runs_to_completion else None
-        if not (job and operated) or operated.known.then not in _KEEPS_JOB:
+        if not (job and operated) or operated.owner_kind.takes_effect not in _KEEPS_JOB:
             return None
         # The name of its container tells which of the operator's Jobs this is.
-        by_container = COMPARED.get((operated.group, operated.kind), Additions()).jobs
+        by_container = COMPARED_OPERATORS.get(
+            (operated.group, operated.kind), OperatorAdditions()
+        ).jobs
         for container in pod.spec.containers:
             if container.name in by_container:
                 return cls(job.name, operated, with_claims=by_container[container.name])
@@ -67,7 +69,7 @@ class RecreateJob(Edit):
         return f"delete Job {self.job}, which still has earlier settings of {self.owner}"
 
     def rows(self, wording: Wording) -> Iterator[Row]:
-        notes = self.owner.known.job_notes
+        notes = self.owner.owner_kind.job_notes
         for container in wording.pod.spec.containers:
             if container.name in notes:
                 yield Row(Label.NOTE, notes[container.name])
@@ -92,7 +94,10 @@ class RecreateJob(Edit):
         # may be bound.
         is_safe = pod.metadata.uid and all(claims.values())
         items = *(f"pvc/{name}" for name in claims), f"job/{self.job}"
-        commands = still_waits(pod), kubectl("delete", *items, "-n", pod.namespace, "--wait=false")
+        commands = (
+            still_waits_command(pod),
+            kubectl("delete", *items, "-n", pod.namespace, "--wait=false"),
+        )
         command = join_commands(commands) if is_safe else ""
         return Step(self.code, self.message, command=command, checked_pod=pod.key)
 

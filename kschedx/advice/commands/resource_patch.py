@@ -17,7 +17,7 @@ from kschedx.advice.edits.edit import Edit, PodEdit
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.kubectl.diffs import changed_keys
 from kschedx.base.record import Record, replace
-from kschedx.model.api.json_patch import Operation, as_document, operations
+from kschedx.model.api.json_patch import Operation, as_document, diff_documents
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.operated.additions import overriding_fields
@@ -26,12 +26,17 @@ from kschedx.model.cluster.operated.pod_sets import (
     REQUIRED,
     PodSet,
     pod_set,
-    with_node_test,
+    with_node_requirement,
     with_value,
     zone_requirement,
 )
-from kschedx.model.cluster.operated.run_pods import STAGES, RunStage
-from kschedx.model.cluster.operators import Operated, followers_of, part_of, whole_resource
+from kschedx.model.cluster.operated.run_pods import STAGES_BY_KIND, RunStage
+from kschedx.model.cluster.operators import (
+    OperatorResource,
+    init_containers_following,
+    part_name_of,
+    whole_resource,
+)
 from kschedx.model.cluster.printed_commands import ResourcePatch
 from kschedx.model.ecosystem.operator_pods import POD_RULES
 from kschedx.model.ecosystem.owner_kind import (
@@ -44,7 +49,7 @@ from kschedx.model.ecosystem.owner_kind import (
     RESOURCES,
     TOLERATIONS,
 )
-from kschedx.model.ecosystem.pod_replacement import REPLACEMENTS, UNLISTED
+from kschedx.model.ecosystem.pod_replacement import REPLACEMENTS, UNKNOWN_OPERATOR
 from kschedx.model.ecosystem.pod_rules import PodRules
 from kschedx.model.snapshot.custom_resources import TYPES, CustomResource, key_of_items, value_at
 from kschedx.model.snapshot.files.field_path import FieldPath, Where
@@ -60,15 +65,15 @@ Spec = Mapping[str, Any]
 class ResourceFields(Record):
     """The fields of a custom resource that configure one pod."""
 
-    operated: Operated
+    operated: OperatorResource
     pod: Pod
-    pods: PodSet | None
+    pod_set: PodSet | None
     """The set that the pod belongs to; None if that is not known."""
     is_read: bool
     """Whether the resource was read. If not, `pods` has only the name of the set."""
 
     @classmethod
-    def of(cls, operated: Operated, pod: Pod, snapshot: Snapshot) -> ResourceFields:
+    def of(cls, operated: OperatorResource, pod: Pod, snapshot: Snapshot) -> ResourceFields:
         resource = snapshot.custom_resource(
             operated.group, operated.kind, pod.namespace, operated.name
         )
@@ -81,12 +86,12 @@ class ResourceFields(Record):
         return cls(operated, pod, pods, is_read=False)
 
     @property
-    def pod_spec(self) -> str:
+    def pod_spec_path(self) -> str:
         """The path of the pod spec that the resource embeds, such as "spec.template.spec"."""
-        path = self.operated.known.pod_spec
-        return str(next(self.pods.place.fields(path))) if self.pods else f"spec.{path}"
+        path = self.operated.owner_kind.pod_spec
+        return str(next(self.pod_set.place.fields(path))) if self.pod_set else f"spec.{path}"
 
-    def without_copies(self, spec: Spec, snapshot: Snapshot) -> dict[str, Any]:
+    def without_copied_resources(self, spec: Spec, snapshot: Snapshot) -> dict[str, Any]:
         """Return a pod spec without the init containers whose resources the operator fills in.
 
         Some operators copy the main container's resources to init containers that state none. A
@@ -94,8 +99,8 @@ class ResourceFields(Record):
         """
         copying_names: set[str] = set()
         for container in self.pod.spec.containers:
-            copying_names.update(followers_of(self.pod, container.name, snapshot))
-        stated = self.pods.spec.get(INIT_CONTAINERS, ()) if self.pods else ()
+            copying_names.update(init_containers_following(self.pod, container.name, snapshot))
+        stated = self.pod_set.spec.get(INIT_CONTAINERS, ()) if self.pod_set else ()
         copying_names -= {init.get("name") for init in stated if init.get(RESOURCES)}
         if not copying_names:
             return dict(spec)
@@ -110,7 +115,7 @@ class ResourceFields(Record):
         `settings` are those in which the pod specs `before` and `after` differ. The phrase and the
         notes are empty unless the fields of all settings are known.
         """
-        owner_kind = self.operated.known
+        owner_kind = self.operated.owner_kind
         all_names: list[str] = []
         notes: list[str] = []
         legend = ""
@@ -131,11 +136,11 @@ class ResourceFields(Record):
 
     def _general_field_name(self, setting: str) -> str:
         """Return the usual field of a setting, which may have placeholders; empty if unknown."""
-        owner_kind = self.operated.known
+        owner_kind = self.operated.owner_kind
         if not owner_kind.pod_spec or setting == REPLICAS:
             return owner_kind.path_of(setting)
         setting_path = f"containers[].{setting}" if setting == RESOURCES else setting
-        return f"{self.pod_spec}.{setting_path}"
+        return f"{self.pod_spec_path}.{setting_path}"
 
     def _field_name(self, path: FieldPath, details: Sequence[FieldPath]) -> str:
         """Return the name of the resource's field for the setting at `path` of the pod spec.
@@ -143,8 +148,8 @@ class ResourceFields(Record):
         `details` are the changed paths below `path`. Several fields may feed one setting, so prefer
         a field that states one of the details now. Return "" if the field is not known.
         """
-        pods = self.pods
-        owner_kind = self.operated.known
+        pods = self.pod_set
+        owner_kind = self.operated.owner_kind
         if pods is None:
             return ""
         if path == (REPLICAS,):
@@ -152,7 +157,7 @@ class ResourceFields(Record):
             return str(next(pods.fields(REPLICAS), "")) if owner_kind.parts else ""
         unstated_names: dict[str, None] = {}
         for detail in (*details, ()):
-            for field in pods.translate((*path, *detail)):
+            for field in pods.fields_for_pod_path((*path, *detail)):
                 # Name the setting's field as a whole, and not the detail below it.
                 field_path = field.path
                 if field_path[-len(detail) :] == detail:
@@ -207,7 +212,7 @@ def _find_set_of_pod(pod: Pod, resource: CustomResource, whole_name: str) -> Pod
     `whole_name` names the larger resource that `resource` is a part of, such as the Kafka of a
     KafkaNodePool, or else `resource` itself.
     """
-    if stages := STAGES.get((resource.group, resource.kind)):
+    if stages := STAGES_BY_KIND.get((resource.group, resource.kind)):
         sets = [stage.pods for stage in stages(resource) if isinstance(stage, RunStage)]
     else:
         sets = [pod_set(place, whole_name, None) for place in places_of(resource)]
@@ -223,26 +228,27 @@ def _find_set_of_pod(pod: Pod, resource: CustomResource, whole_name: str) -> Pod
         )
 
     sets = sorted(
-        (candidate for candidate in sets if candidate.has(pod.name, pod.labels)), key=likeness
+        (candidate for candidate in sets if candidate.contains_pod(pod.name, pod.labels)),
+        key=likeness,
     )
     best = [candidate for candidate in sets if likeness(candidate) == likeness(sets[-1])]
     return best[0] if len({candidate.place.name for candidate in best}) == 1 else None
 
 
-def _outline_of_resource(operated: Operated, pod: Pod) -> CustomResource | None:
+def _outline_of_resource(operated: OperatorResource, pod: Pod) -> CustomResource | None:
     """Return a stand-in for a resource that was not read, with only the names of the pod's sets.
 
     Return None if resources of this kind have just one set, or are not known.
     """
     kind_key = (operated.group, operated.kind)
-    parts = operated.known.parts
+    parts = operated.owner_kind.parts
     if kind_key not in TYPES or not parts:
         return None
     spec: dict[str, Any] = {}
     for part in parts:
         field = part.partition("[")[0]
         name_key = key_of_items(part)
-        name = part_of(operated, pod, field)
+        name = part_name_of(operated, pod, field)
         if name or not name_key:
             spec = with_value(spec, field, [{name_key: name}] if name_key else {field: None})
     return TYPES[kind_key](
@@ -267,7 +273,7 @@ def resource_patch(
     """
     whole = ResourcePart(resource)
     # Patches are printed only for operators whose real behaviour the tests compare with.
-    if not (resource.known.listed and whole.is_compared):
+    if not (resource.owner_kind.listed and whole.is_compared):
         return None
     if resource.unreadable_paths() or any(overriding_fields(whole)):
         return None
@@ -281,7 +287,7 @@ def resource_patch(
     except _InexactError:
         return None
 
-    patch = list(operations(before, editor.document))
+    patch = list(diff_documents(before, editor.document))
     if not patch:
         return None
     identity = resource.group, resource.kind, resource.namespace, resource.name
@@ -320,10 +326,10 @@ class _Editor:
     """
 
     def __init__(self, resource: CustomResource, part: str, pod: Pod) -> None:
-        owner_kind = resource.known
+        owner_kind = resource.owner_kind
         whole = ResourcePart(resource)
         self._rules = POD_RULES[resource.group, resource.kind]
-        replacement = REPLACEMENTS.get((resource.group, resource.kind), UNLISTED)
+        replacement = REPLACEMENTS.get((resource.group, resource.kind), UNKNOWN_OPERATOR)
         self._init_containers_follow = replacement.init_containers_follow
         self._zone_requirements = [
             requirement for _, requirement in zone_requirement(whole, self._rules)
@@ -365,7 +371,7 @@ class _Editor:
         before = as_document(self._pod.spec)
         self._pod = edit.apply_to_pod(self._pod)
         after = as_document(self._pod.spec)
-        if any(with_node_test(after, zone) != after for zone in self._zone_requirements):
+        if any(with_node_requirement(after, zone) != after for zone in self._zone_requirements):
             raise _InexactError  # the operator would add its own requirement
         for setting in dict.fromkeys(changed_settings(before, after)):
             if setting == RESOURCES:

@@ -11,9 +11,9 @@ from typing import Final
 
 from kschedx.advice.edits.deletions import RecreatePods
 from kschedx.advice.edits.edit import Step
-from kschedx.advice.edits.manual import APPLY
+from kschedx.advice.edits.manual import APPLY_MANIFESTS_STEP
 from kschedx.advice.kubectl.checks import Check
-from kschedx.advice.kubectl.shell import in_sequence, pasted_lines
+from kschedx.advice.kubectl.shell import chain_commands, pasted_lines
 from kschedx.base.words import join_all
 from kschedx.diagnosis.rows.row import Label, Row
 
@@ -31,10 +31,10 @@ def command_rows(steps: Sequence[Step]) -> Iterator[Row]:
     if any(label is Label.RUN for label, _ in blocks):
         for number, (label, texts) in enumerate(blocks, 1):
             if label is Label.RUN:
-                yield Row(label, "", pasted_lines(in_sequence(texts)))
+                yield Row(label, "", pasted_lines(chain_commands(texts)))
             else:
                 # The user is about to apply the manifests anyway, and no command waits for that.
-                is_obvious = number == len(blocks) and texts == [APPLY.wait]
+                is_obvious = number == len(blocks) and texts == [APPLY_MANIFESTS_STEP.wait]
                 yield from (Row(label, text, is_detail=is_obvious) for text in texts)
     yield from check_rows([step for step in steps if not step.confirms_first])
 
@@ -55,10 +55,10 @@ def script(steps: Sequence[Step]) -> Iterator[str]:
     for index, (label, texts) in enumerate(_blocks(steps)):
         is_first = index == 0
         if label is Label.RUN and is_first:
-            yield in_sequence(texts)
+            yield chain_commands(texts)
         elif label is Label.RUN:
             yield from (
-                f"# {line}" for line in (_RUN_LATER_COMMENT, *in_sequence(texts).splitlines())
+                f"# {line}" for line in (_RUN_LATER_COMMENT, *chain_commands(texts).splitlines())
             )
         elif is_first and steps[0].wait and commands(steps):
             # The fix's line of action does not say what the first commands wait for.

@@ -29,7 +29,9 @@ from kschedx.model.ecosystem.replica_scalers import HPA, scaler_behind
 from kschedx.model.snapshot.snapshot import Snapshot
 
 
-def with_replicas(step: ManualStep, item: object, count: int, snapshot: Snapshot) -> ManualStep:
+def with_scale_command(
+    step: ManualStep, item: object, count: int, snapshot: Snapshot
+) -> ManualStep:
     """Add the command that scales a workload to `count`, unless a controller sets its replicas."""
     if not isinstance(item, Scalable) or _is_managed(item):
         return step
@@ -49,7 +51,7 @@ def with_replicas(step: ManualStep, item: object, count: int, snapshot: Snapshot
     return _with_command_or_diff(step, item, command, diff, snapshot)
 
 
-def with_stop(step: ManualStep, pods: Sequence[Pod], snapshot: Snapshot) -> ManualStep:
+def with_stop_command(step: ManualStep, pods: Sequence[Pod], snapshot: Snapshot) -> ManualStep:
     """Add the command that stops these pods for good, if they have one owner or none."""
     if not any(pod.metadata.controller for pod in pods):
         keys = tuple(pod.key for pod in pods)
@@ -69,10 +71,10 @@ def with_stop(step: ManualStep, pods: Sequence[Pod], snapshot: Snapshot) -> Manu
         )
         diff = field_diff(name, "spec.suspend", None, after=True)
         return _with_command_or_diff(step, workload, command, diff, snapshot)
-    return with_replicas(step, workload, 0, snapshot)
+    return with_scale_command(step, workload, 0, snapshot)
 
 
-def with_removal(step: ManualStep, item: Object | None, snapshot: Snapshot) -> ManualStep:
+def with_delete_command(step: ManualStep, item: Object | None, snapshot: Snapshot) -> ManualStep:
     """Add the command that deletes a workload, once the user is sure."""
     if item is None or _is_managed(item):
         return step

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import ClassVar, Final, Self
 
 from kschedx.advice.edits.edit import NODE_OWNER, Cost, Edit, Wording
+from kschedx.advice.edits.required_labels import needs_zone, required_label_keys
 from kschedx.advice.kubectl.pool_growth import PoolResize
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import Record, replace
@@ -21,26 +22,26 @@ from kschedx.model.api.node import Node, Taint
 from kschedx.model.api.optional import RESOURCE_SLICE
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import ResourceQuota
-from kschedx.model.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, format_exact, show
+from kschedx.model.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, format_exact, show_amount
 from kschedx.model.cluster.claims import (
     bound_volumes,
     satisfies_volume_affinity,
     volume_node_affinity,
 )
-from kschedx.model.cluster.daemon_pods import first_pods
+from kschedx.model.cluster.daemon_pods import initial_pods_of_node
 from kschedx.model.cluster.names import topology_word
 from kschedx.model.cluster.new_nodes import (
     clone_node,
-    drivers_objects,
+    copy_driver_objects,
     per_node_labels,
     permanent_taints,
     resources_of_devices,
-    with_lasting_fault,
+    with_network_fault,
 )
 from kschedx.model.cluster.node_kinds import is_local
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.ownership import pods_in_namespace
-from kschedx.model.cluster.placement import ZONE, is_hard, is_zone_label
+from kschedx.model.cluster.placement import ZONE, is_zone_label
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.pools import machine_size, machine_type
 from kschedx.model.cluster.quotas import quota_refusals
@@ -55,7 +56,7 @@ from kschedx.model.ecosystem.node_kinds import (
 )
 from kschedx.model.ecosystem.taints import CONTROL_PLANE, LEAVING
 
-NEW_DOMAIN: Final = "another-than-"
+NEW_DOMAIN_PREFIX: Final = "another-than-"
 """The prefix of a made-up label value for a new zone or other domain: "another-than-zone-a"."""
 _NEW_NODE_PREFIX: Final = "new-like"
 _ROUND_AMOUNTS: Final = {CPU: 1000, MEMORY: 1 << 30, EPHEMERAL_STORAGE: 1 << 30}
@@ -87,10 +88,10 @@ class AddNode(Edit):
 
     code: ClassVar[str] = "add-node"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.GROW_POOL
-    ask: ClassVar[str] = NODE_OWNER
+    approver: ClassVar[str] = NODE_OWNER
     cost: ClassVar[Cost] = Cost.NODE_ADDED
-    is_ask_obvious: ClassVar[bool] = True
-    like: str
+    is_approver_obvious: ClassVar[bool] = True
+    copied_node: str
     """The name of the existing node that is copied."""
     cpu_milli: int
     """The allocatable cpu of the copied node. `memory_bytes` is its allocatable memory."""
@@ -99,26 +100,26 @@ class AddNode(Edit):
     """The labels in which the new node differs from the node that it copies."""
     untainted: bool = False
     """Whether the new node lacks the taints of the node that it copies."""
-    room: tuple[tuple[str, int], ...] = ()
+    larger_resources: tuple[tuple[str, int], ...] = ()
     """The resources that must be larger on the new node than on the node that it copies.
 
     Each is given as (resource, allocatable amount), rounded up to whole cores or Gi.
     """
-    worker: bool = False
+    as_worker: bool = False
     """Whether the new node is a worker that is copied from a control plane node."""
     count: int = 1
     count_at_once: int = 0
     """How many nodes it takes if they join all at once, if that is more than `count`; else 0."""
     in_zone: bool = False
     """Whether a pod that the nodes are for needs their zone, such as for its volume."""
-    by_minimum: bool = False
+    needs_higher_minimum: bool = False
     """Whether the pool's minimum must rise, as Cluster Autoscaler adds no node for these pods."""
-    like_is_leaving: bool = False
+    is_copied_node_leaving: bool = False
     """Whether the copied node's only taints say that it is about to be removed."""
 
     @property
     def remedy(self) -> RemedyKind:
-        if self.worker and not self.room:
+        if self.as_worker and not self.larger_resources:
             return RemedyKind.ADD_MACHINES
         return RemedyKind.NEW_POOL if self.needs_new_pool else super().remedy
 
@@ -134,7 +135,7 @@ class AddNode(Edit):
         size = like.allocatable.get(CPU, 0), like.allocatable.get(MEMORY, 0)
         has_leaving_taint = any(taint.key in LEAVING for taint in like.node.spec.taints)
         is_leaving = has_leaving_taint and not permanent_taints(like.node)
-        return cls(like.name, *size, labels, untainted, like_is_leaving=is_leaving)
+        return cls(like.name, *size, labels, untainted, is_copied_node_leaving=is_leaving)
 
     def with_capacity_for(self, asked: Mapping[str, int], cluster: ClusterView) -> Self:
         """Return this edit with the new node made large enough for the requests in `asked`.
@@ -142,19 +143,19 @@ class AddNode(Edit):
         The node also gets room for its DaemonSet pods.
         """
         daemon_requests = self.empty_node(cluster).requested
-        allocatable = cluster.nodes[self.like].allocatable
-        offered = {**resources_of_devices(self.like, cluster.snapshot), **allocatable}
+        allocatable = cluster.nodes[self.copied_node].allocatable
+        offered = {**resources_of_devices(self.copied_node, cluster.snapshot), **allocatable}
         room = []
         for resource, request in sorted(asked.items()):
             needed = request + daemon_requests.get(resource, 0)
             if needed > offered.get(resource, 0):
                 room.append((resource, _round_up(resource, needed)))
-        return replace(self, room=tuple(room))
+        return replace(self, larger_resources=tuple(room))
 
-    def milder(self) -> list[Self]:
+    def milder_versions(self) -> list[Self]:
         return [replace(self, count=count) for count in range(1, self.count)]
 
-    def for_more(self, pods: int) -> Self:
+    def for_more_pods(self, pods: int) -> Self:
         return replace(self, count=self.count + pods, count_at_once=0)
 
     def provider_taints(self, like: Node) -> tuple[Taint, ...]:
@@ -173,7 +174,9 @@ class AddNode(Edit):
     @property
     def name(self) -> str:
         """The name of the first new node."""
-        return "-".join(filter(None, (_NEW_NODE_PREFIX, self.like, dict(self.labels).get(ZONE))))
+        return "-".join(
+            filter(None, (_NEW_NODE_PREFIX, self.copied_node, dict(self.labels).get(ZONE)))
+        )
 
     @property
     def names(self) -> list[str]:
@@ -183,53 +186,58 @@ class AddNode(Edit):
         return [self.name, *(f"{self.name}-{number}" for number in range(2, self.count + 1))]
 
     @property
-    def differences(self) -> int:
+    def difference_count(self) -> int:
         """The number of ways in which the new node differs from the node that it copies."""
-        return len(self.room) + len(self.labels) + self.untainted
+        return len(self.larger_resources) + len(self.labels) + self.untainted
 
     @property
     def needs_new_pool(self) -> bool:
         """Whether the nodes differ from the copied one in what all nodes of a pool share."""
         pool_wide_labels = (*OS_LABELS, *POOL_LABELS, *MACHINE_LABELS)
-        differs = self.room or self.worker or self.untainted
+        differs = self.larger_resources or self.as_worker or self.untainted
         return bool(differs) or any(
             key in pool_wide_labels or POOL_KEY.search(key) for key, _ in self.labels
         )
 
     @property
     def message(self) -> str:
-        size = f" ({show(CPU, self.cpu_milli)} cpu, {show(MEMORY, self.memory_bytes)})"
+        size = (
+            f" ({show_amount(CPU, self.cpu_milli)} cpu, {show_amount(MEMORY, self.memory_bytes)})"
+        )
         differences = [f"with {key}={value}" for key, value in self.labels]
-        if self.room:
-            minima = (f"at least {format_exact(name, amount)} {name}" for name, amount in self.room)
+        if self.larger_resources:
+            minima = (
+                f"at least {format_exact(name, amount)} {name}"
+                for name, amount in self.larger_resources
+            )
             differences.append(f"with {' and '.join(minima)}")
-        if self.worker:
+        if self.as_worker:
             differences.append("as a worker")
-        if self.untainted or self.like_is_leaving:
+        if self.untainted or self.is_copied_node_leaving:
             differences.append("without its taints")
         but_clause = f", but {' and '.join(differences)}" if differences else ""
         nodes = inflect(self.count, "one node", f"{self.count} nodes")
         pace = ", one at a time" if self.count_at_once else ""
-        return f"add {nodes} like {self.like}{size}{but_clause}{pace}"
+        return f"add {nodes} like {self.copied_node}{size}{but_clause}{pace}"
 
     def added_nodes(self, wording: Wording) -> AddedNodes:
         """Return the count, pool, zone and machine type of the new nodes."""
-        like = wording.cluster.nodes[self.like]
+        like = wording.cluster.nodes[self.copied_node]
         zone = dict(self.labels).get(ZONE, "")
         if not zone and (self.in_zone or needs_zone(wording.pod, wording.cluster)):
             zone = like.labels.get(ZONE, "")
         if self.needs_new_pool:
             return AddedNodes(self.count, "", zone, "")
-        pool = wording.target_pools.all_pools.by_node[self.like]
+        pool = wording.target_pools.all_pools.by_node[self.copied_node]
         return AddedNodes(self.count, pool.name, zone, machine_type(like.node))
 
     def describe(self, wording: Wording) -> str:
         if self.needs_new_pool:
             return self._describe_new_kind(wording, _zone_clause(self.added_nodes(wording).zone))
-        action = self.describe_with((), wording)
+        action = self.describe_together((), wording)
         return f"{action}, one at a time" if self.count_at_once else action
 
-    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
         additions = [edit.added_nodes(wording) for edit in (self, *others)]
         if self.needs_new_pool:
             return self._describe_in_zones(others, wording)
@@ -248,7 +256,9 @@ class AddNode(Edit):
         """Describe the same new kind of node in several zones; empty if the kinds differ."""
         edits = self, *others
         # With the zone blanked out, the labels of nodes of one kind are equal.
-        kinds = {(e.room, e.worker, e.untainted, e.for_zone("").labels) for e in edits}
+        kinds = {
+            (e.larger_resources, e.as_worker, e.untainted, e.for_zone("").labels) for e in edits
+        }
         if len(kinds) > 1:
             return ""
         zones = sorted({edit.added_nodes(wording).zone for edit in edits} - {""})
@@ -259,10 +269,10 @@ class AddNode(Edit):
 
     def _describe_growth(self, parts: Sequence[AddedNodes], wording: Wording) -> str:
         """Return words such as "add 2 nodes to pool general (m6i.2xlarge)"."""
-        like = wording.cluster.nodes[self.like].node
+        like = wording.cluster.nodes[self.copied_node].node
         target_pools = wording.target_pools
         count = sum(part.count for part in parts)
-        pool = target_pools.all_pools.by_node[self.like]
+        pool = target_pools.all_pools.by_node[self.copied_node]
         nodes = format_count(count, "node")
         if pool.maximum is not None:  # Cluster Autoscaler would remove a node that is added by hand
             if any(part.zone not in ("", *pool.zones) for part in parts):
@@ -278,25 +288,25 @@ class AddNode(Edit):
         to_pool = f" to pool {pool.name}" if pool.is_labelled else ""
         return (
             f"add {inflect(count, 'a node', nodes)} like "
-            f"{self.like} ({machine_size(like)}){to_pool}"
+            f"{self.copied_node} ({machine_size(like)}){to_pool}"
         )
 
     def growth(self, parts: Sequence[AddedNodes], wording: Wording) -> PoolResize:
         """Return the settings with which the copied node's pool gets all these nodes."""
         return PoolResize.of(
-            wording.target_pools.all_pools.by_node[self.like],
+            wording.target_pools.all_pools.by_node[self.copied_node],
             _count_by_zone(parts),
             wording.cluster,
         )
 
     def _describe_higher_limits(self, growth: PoolResize, pool: str, count: int) -> str:
         """Return the words for raising an autoscaled pool's limits, to get `count` more nodes."""
-        per_zone = " per zone" if growth.zones > 1 and not growth.has_total else ""
+        per_zone = " per zone" if growth.zones > 1 and not growth.has_total_limits else ""
         to_limit = f"to {growth.limit}{per_zone}, for {format_count(count, 'more node')}"
-        name = f"node group {growth.group}" if growth.is_part else f"pool {pool}"
-        if growth.limit > growth.maximum and not self.by_minimum:
+        name = f"node group {growth.group}" if growth.is_one_of_several_groups else f"pool {pool}"
+        if growth.limit > growth.maximum and not self.needs_higher_minimum:
             return f"raise the maximum of {name} from {growth.maximum} {to_limit}"
-        name = f"{name} (now {format_count(growth.now, 'node')})"
+        name = f"{name} (now {format_count(growth.current_nodes, 'node')})"
         if growth.limit > growth.maximum:
             return f"raise the minimum and the maximum of {name} {to_limit}"
         return f"raise the minimum of {name} from {growth.minimum} {to_limit}"
@@ -308,8 +318,8 @@ class AddNode(Edit):
         if labels or not target_pools.prefers_pool_names:
             return labels
         # The fix names only the pool, but the pod may select a label that some of its nodes lack.
-        copied = wording.cluster.nodes[self.like].labels
-        pool = target_pools.all_pools.by_node[self.like]
+        copied = wording.cluster.nodes[self.copied_node].labels
+        pool = target_pools.all_pools.by_node[self.copied_node]
         pool_nodes = [wording.cluster.nodes[name] for name in pool.nodes]
         for key in sorted(target_pools.selectors.keys() & (copied.keys() - {ZONE})):
             if any(node.labels.get(key) != copied[key] for node in pool_nodes):
@@ -328,17 +338,17 @@ class AddNode(Edit):
 
         `zone_clause` is a phrase such as " in zone a", or empty.
         """
-        like = wording.cluster.nodes[self.like]
+        like = wording.cluster.nodes[self.copied_node]
         labels = dict(self.labels)
         labels.pop(ZONE, None)
         pool_phrase, needs = _pop_machine_labels(labels)
-        is_resized = any(name in (CPU, MEMORY) for name, _ in self.room)
-        sizes = dict(self.room)
+        is_resized = any(name in (CPU, MEMORY) for name, _ in self.larger_resources)
+        sizes = dict(self.larger_resources)
         # Only "like n1" implies all else that the copied node has. Other sentences must spell out
         # what the pod relies on.
         if self.untainted:
             labels = self._required_labels(wording) | labels
-        if pool_phrase or is_resized or self.worker or self.untainted:
+        if pool_phrase or is_resized or self.as_worker or self.untainted:
             sizes = self._extended_requests(wording, like) | sizes
             needs += self._describe_claimed_devices(wording)
         if pool_phrase or self.untainted:
@@ -350,26 +360,30 @@ class AddNode(Edit):
         with_needs = f" with {join_all(needs)}" if needs else ""
         comma_with_needs = f",{with_needs}" if needs else ""
         pool_size = f" of {self.count} nodes" if self.count > 1 else ""
-        noun = "worker node" if self.worker else "node"
+        noun = "worker node" if self.as_worker else "node"
         nodes = inflect(self.count, f"a {noun}", f"{self.count} {noun}s")
         if pool_phrase:
             return f"add a {pool_phrase}{pool_size}{zone_clause}{with_needs}"
         if is_resized and not self.untainted:
             pools = wording.target_pools
-            old_pool = pools.describe_nodes(pools.all_pools.by_node[self.like].nodes)
-            smaller = f"those of {old_pool}" if old_pool else self.like
+            old_pool = pools.describe_nodes(pools.all_pools.by_node[self.copied_node].nodes)
+            smaller = f"those of {old_pool}" if old_pool else self.copied_node
             return f"add {nodes} larger than {smaller}{zone_clause}{comma_with_needs}"
-        if self.worker:
-            size = "" if self.room else f" ({machine_size(like.node)})"
+        if self.as_worker:
+            size = "" if self.larger_resources else f" ({machine_size(like.node)})"
             return f"add {nodes}{size}{zone_clause}{comma_with_needs}"
         if self.untainted:
             return f"add a node pool{pool_size} without taints{zone_clause}{comma_with_needs}"
-        model = self.like if len(sizes) > 1 else f"{self.like} ({machine_size(like.node)})"
+        model = (
+            self.copied_node
+            if len(sizes) > 1
+            else f"{self.copied_node} ({machine_size(like.node)})"
+        )
         return f"add {nodes} like {model}{zone_clause}, but with {join_all(needs)}"
 
     def _required_labels(self, wording: Wording) -> dict[str, str]:
         """Return the copied labels that the pod's rules name, except those that any node has."""
-        copied = self._new_labels(wording.cluster.nodes[self.like].node)
+        copied = self._new_labels(wording.cluster.nodes[self.copied_node].node)
         unchanged_keys = copied.keys() - dict(self.labels).keys()
         labels = {}
         for key in required_label_keys(wording.pod, wording.cluster):
@@ -408,15 +422,17 @@ class AddNode(Edit):
     def _describe_claimed_devices(self, wording: Wording) -> Iterator[str]:
         """Yield a phrase if the pod has ResourceClaims, and the copied node publishes devices."""
         slices = wording.cluster.snapshot.all(RESOURCE_SLICE.if_loaded).values()
-        if wording.pod.spec.resource_claims and any(s.spec.node_name == self.like for s in slices):
-            yield f"devices like those of {self.like}"
+        if wording.pod.spec.resource_claims and any(
+            s.spec.node_name == self.copied_node for s in slices
+        ):
+            yield f"devices like those of {self.copied_node}"
 
     def rows(self, wording: Wording) -> Iterator[Row]:
         yield from super().rows(wording)
-        pool = wording.target_pools.all_pools.by_node[self.like]
+        pool = wording.target_pools.all_pools.by_node[self.copied_node]
         added = self.added_nodes(wording)
         is_fixed_size_pool = pool.is_labelled and pool.maximum is None
-        if is_local(wording.cluster.nodes[self.like].node):
+        if is_local(wording.cluster.nodes[self.copied_node].node):
             yield Row(Label.NOTE, "the cluster's computer must have that much to spare")
         elif added.pool and pool.autoscaler == KARPENTER:
             note = "Karpenter manages that pool: change its NodePool, or add the nodes outside it"
@@ -426,7 +442,7 @@ class AddNode(Edit):
             if had_node_in_zone_of_volume(self, wording):
                 note = "the pool has no node there now, but the pod's volume was made on one"
             yield Row(Label.NOTE, note)
-        if self.room and (instance_type := dict(self.labels).get(INSTANCE_TYPE)):
+        if self.larger_resources and (instance_type := dict(self.labels).get(INSTANCE_TYPE)):
             yield Row(Label.UNSURE, f"a node of type {instance_type} may have less than that")
         if self.count_at_once:
             yield Row(Label.NOTE, f"it takes {self.count_at_once} nodes if they join all at once")
@@ -442,9 +458,9 @@ class AddNode(Edit):
 
     def objects(self, names: Iterable[str], cluster: ClusterView) -> Iterator[Object]:
         """Yield a new node for each name, with its first pods and what its drivers publish."""
-        like = cluster.nodes[self.like]
+        like = cluster.nodes[self.copied_node]
         per_node = per_node_labels(like.node, cluster.snapshot)
-        if self.worker:  # it runs no copy of the control plane's static pods
+        if self.as_worker:  # it runs no copy of the control plane's static pods
             other_pods = (view for view in like.pods if not _is_static(view.pod))
             like = NodeView(like.node, tuple(other_pods))
         for name in names:
@@ -455,16 +471,16 @@ class AddNode(Edit):
                 metadata=replace(node.metadata, labels=self._new_labels(node)),
                 spec=replace(node.spec, taints=(*taints, *self.provider_taints(like.node))),
             )
-            for resource, amount in self.room:
+            for resource, amount in self.larger_resources:
                 node = node.with_capacity(resource, format_exact(resource, amount))
-            node = with_lasting_fault(node, like.node, cluster.snapshot)
+            node = with_network_fault(node, like.node, cluster.snapshot)
             yield node
-            yield from first_pods(node, like, cluster)
-            yield from drivers_objects(name, self.like, cluster.snapshot)
+            yield from initial_pods_of_node(node, like, cluster)
+            yield from copy_driver_objects(name, self.copied_node, cluster.snapshot)
 
     def _new_labels(self, copy: Node) -> dict[str, str]:
         """Return the labels of a new node, from those of a plain copy."""
-        dropped = set(CONTROL_PLANE if self.worker else ())
+        dropped = set(CONTROL_PLANE if self.as_worker else ())
         if self.untainted:  # a pool's taints are on all of its nodes, so this is another pool
             dropped |= {*GROUP_LABELS, *(taint.key for taint in copy.spec.taints)}
         labels = {key: value for key, value in copy.labels.items() if key not in dropped}
@@ -541,33 +557,9 @@ def _format_amount(resource: str, value: int) -> str:
 
 
 def _zone_clause(zone: str) -> str:
-    if zone.startswith(NEW_DOMAIN):
+    if zone.startswith(NEW_DOMAIN_PREFIX):
         return " in a new zone"
     return f" in zone {zone}" if zone else ""
-
-
-def needs_zone(pod: Pod, cluster: ClusterView) -> bool:
-    """Return whether the zone of a new node matters, because of a required rule or a volume."""
-    return any(map(is_zone_label, required_label_keys(pod, cluster)))
-
-
-def required_label_keys(pod: Pod, cluster: ClusterView) -> Iterator[str]:
-    """Yield the keys of the node labels that the pod's required rules and its volumes name."""
-    spec = pod.spec
-    selectors = [pod.spec.required_nodes]
-    yield from spec.node_selector
-    yield from (rule.topology_key for rule in spec.topology_spread_constraints if is_hard(rule))
-    if spec.affinity:
-        for pod_affinity in (spec.affinity.pod_affinity, spec.affinity.pod_anti_affinity):
-            if pod_affinity:
-                yield from (term.topology_key for term in pod_affinity.required)
-    for _, volume in bound_volumes(pod, cluster.snapshot):
-        yield from volume.metadata.labels  # older volumes have their zone only as a label
-        if volume.spec.node_affinity:
-            selectors.append(volume.spec.node_affinity.required)
-    for selector in filter(None, selectors):
-        for term in selector.node_selector_terms:
-            yield from (requirement.key for requirement in term.match_expressions)
 
 
 def had_node_in_zone_of_volume(edit: AddNode, wording: Wording) -> bool:
@@ -575,7 +567,7 @@ def had_node_in_zone_of_volume(edit: AddNode, wording: Wording) -> bool:
 
     A pod that selects its pool by name got its volume where a node of that pool was.
     """
-    copied = wording.cluster.nodes[edit.like].labels
+    copied = wording.cluster.nodes[edit.copied_node].labels
     selector = wording.pod.spec.node_selector
     selects_pool = any(key in copied and selector.get(key) == copied[key] for key in POOL_LABELS)
     volumes = [volume for _, volume in bound_volumes(wording.pod, wording.cluster.snapshot)]

@@ -17,22 +17,22 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, join_all, join_names
 from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.api.cluster_autoscaler import STATUS_MAP, GroupHealth, NodeGroupStatus
+from kschedx.model.api.cluster_autoscaler import STATUS_CONFIG_MAP, GroupHealth, NodeGroupStatus
 from kschedx.model.api.json_patch import Operation, json_patch
 from kschedx.model.api.karpenter import NodePool
 from kschedx.model.api.meta import StringMap
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import Quantity, format_exact, scheduler_amount
-from kschedx.model.cluster.pools import pools_of, status_map
-from kschedx.model.cluster.printed_commands import compact_json, kubectl, merge_patch
+from kschedx.model.cluster.pools import autoscaler_status_config_map, pools_of
+from kschedx.model.cluster.printed_commands import compact_json, kubectl, merge_patch_command
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.round_amounts import round_amounts
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.clouds import GKE
-from kschedx.model.ecosystem.node_groups import PROPOSED_GROUP
-from kschedx.model.snapshot.config_maps import template_entry, with_node_groups
-from kschedx.model.snapshot.group_members import target_of
-from kschedx.replay.autoscalers.shortfalls import MoreValues
+from kschedx.model.ecosystem.node_groups import PROPOSED_GROUP_PREFIX
+from kschedx.model.snapshot.config_maps import node_template_entry, with_node_groups
+from kschedx.model.snapshot.group_members import total_target_size
+from kschedx.replay.autoscalers.shortfalls import WidenedRequirement
 
 _NODE_POOL: Final = "nodepool.karpenter.sh"
 
@@ -41,8 +41,8 @@ class AutoscalerEdit(Edit):
     """Base class of the edits that let an autoscaler add nodes."""
 
     cost: ClassVar[Cost] = Cost.NODE_ADDED
-    ask: ClassVar[str] = NODE_OWNER
-    is_ask_obvious: ClassVar[bool] = True
+    approver: ClassVar[str] = NODE_OWNER
+    is_approver_obvious: ClassVar[bool] = True
 
     @property
     def change(self) -> str:
@@ -86,7 +86,7 @@ class RaiseNodePoolLimit(NodePoolEdit):
     before: tuple[tuple[str, Quantity], ...] = ()
     """The present limits."""
 
-    def milder(self) -> list[Self]:
+    def milder_versions(self) -> list[Self]:
         (resource, new_limit), *other_limits = self.limits
         old_limits = dict(self.before)
         if other_limits or resource not in old_limits:
@@ -120,7 +120,7 @@ class RaiseNodePoolLimit(NodePoolEdit):
         return node_pool.with_limits({**node_pool.spec.limits, **dict(self.limits)})
 
     def command(self, patch: tuple[Operation, ...]) -> str:
-        return merge_patch(_NODE_POOL, self.node_pool, "", {"limits": dict(self.limits)})
+        return merge_patch_command(_NODE_POOL, self.node_pool, "", {"limits": dict(self.limits)})
 
 
 class AllowValues(NodePoolEdit):
@@ -128,23 +128,26 @@ class AllowValues(NodePoolEdit):
 
     code: ClassVar[str] = "widen-node-pool-requirement"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.RAISE_LIMIT
-    more: MoreValues
+    missing_values: WidenedRequirement
     """The requirement to change, and the values that it gains."""
 
     @property
     def change(self) -> str:
-        return f"allow {self.more.label.rpartition('/')[2]} {join_names(self.more.added)}"
+        values = self.missing_values
+        return f"allow {values.label.rpartition('/')[2]} {join_names(values.added)}"
 
     def apply_to_node_pool(self, node_pool: NodePool) -> NodePool:
         requirements = list(node_pool.requirements)
-        index = self.more.place
-        requirements[index] = replace(requirements[index], values=self.more.values)
+        index = self.missing_values.index
+        requirements[index] = replace(requirements[index], values=self.missing_values.values)
         return node_pool.with_requirements(*requirements)
 
     def command(self, patch: tuple[Operation, ...]) -> str:
         # The test makes the patch fail if the requirement is no longer at that index.
-        path = f"/spec/template/spec/requirements/{self.more.place}/key"
-        body = compact_json([{"op": "test", "path": path, "value": self.more.label}, *patch])
+        path = f"/spec/template/spec/requirements/{self.missing_values.index}/key"
+        body = compact_json(
+            [{"op": "test", "path": path, "value": self.missing_values.label}, *patch]
+        )
         return kubectl("patch", _NODE_POOL, self.node_pool, "--type=json", "-p", body)
 
 
@@ -156,7 +159,7 @@ class AllowCapacityType(AllowValues):
 
     @property
     def change(self) -> str:
-        return f"allow {join_names(self.more.added)} machines"
+        return f"allow {join_names(self.missing_values.added)} machines"
 
 
 # Edits of the node groups that Cluster Autoscaler manages. kschedx knows those groups from the
@@ -172,7 +175,7 @@ class NodeGroupEdit(AutoscalerEdit):
     before: int
     after: int
 
-    def milder(self) -> list[Self]:
+    def milder_versions(self) -> list[Self]:
         return [replace(self, after=size) for size in range(self.before + 1, self.after)]
 
 
@@ -183,7 +186,7 @@ class RaiseGroupMaximum(NodeGroupEdit):
     usual_kind: ClassVar[RemedyKind] = RemedyKind.RAISE_LIMIT
     parts: tuple[NodeGroupStatus, ...]
     """The groups that share the setting. On GKE, these are a pool's groups in all its zones."""
-    like: str
+    example_node: str
     """A node of the group's pool."""
     is_pool: bool = True
     """Whether `group` names a pool, and not one of a pool's several node groups."""
@@ -210,8 +213,8 @@ class RaiseGroupMaximum(NodeGroupEdit):
 
     def _cloud_pool(self, cluster: ClusterView) -> CloudPool | None:
         """Return the pool as its cloud's command line knows it; None if no command will do."""
-        pool = CloudPool.of(self.like, cluster, self.parts[0].name, has_total=self.is_total)
-        all_groups = pools_of(cluster).by_node[self.like].groups
+        pool = CloudPool.of(self.example_node, cluster, self.parts[0].name, has_total=self.is_total)
+        all_groups = pools_of(cluster).by_node[self.example_node].groups
         if pool and pool.kind is GKE and len(all_groups) > len(self.parts):
             return None  # gcloud would give the pool's other zones that maximum too
         return pool
@@ -219,7 +222,7 @@ class RaiseGroupMaximum(NodeGroupEdit):
     def rows(self, wording: Wording) -> Iterator[Row]:
         yield from super().rows(wording)
         pool = self._cloud_pool(wording.cluster)
-        sizes = {target_of([part]) for part in self.parts}
+        sizes = {total_target_size([part]) for part in self.parts}
         # If all zones have the same size, the status does not show whether GKE's limit is for
         # each zone or for all of them together.
         if pool and pool.kind is GKE and len(sizes) == 1:
@@ -233,7 +236,7 @@ class RaiseGroupMaximum(NodeGroupEdit):
             look_for = f"maxSize {self.after} for {self.parts[0].name}"
             return replace(step, confirm=status_command(cluster), look_for=look_for)
         limits = {"minimum": self.parts[0].health.min_size, "maximum": self.after}
-        return pool.fill(step, (pool.kind.maximum,), limits)
+        return pool.add_commands_to(step, (pool.kind.maximum,), limits)
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         def with_higher_maximum(group: NodeGroupStatus) -> NodeGroupStatus:
@@ -256,7 +259,9 @@ class AddNodeGroup(NodeGroupEdit):
     @property
     def change(self) -> str:
         needs = [f"in zone {zone}" for _, zone in self.node.labels]
-        if sizes := [f"{format_exact(name, amount)} {name}" for name, amount in self.node.room]:
+        if sizes := [
+            f"{format_exact(name, amount)} {name}" for name, amount in self.node.larger_resources
+        ]:
             needs.append(f"of nodes with at least {join_all(sizes)} allocatable")
         maximum = f"a maximum of {format_count(self.after, 'node')}"
         return f"give pool {self.group} another node group, {', '.join(needs)}, with {maximum}"
@@ -271,21 +276,23 @@ class AddNodeGroup(NodeGroupEdit):
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         # The hyphens are replaced, so that no existing pool's name is found in the group's name.
-        name = PROPOSED_GROUP + self.node.name.replace("-", ":")
+        name = PROPOSED_GROUP_PREFIX + self.node.name.replace("-", ":")
         status = NodeGroupStatus(name, GroupHealth("Healthy", max_size=self.after))
         node = self.node.empty_node(cluster).node
         # The template of a new group has the name of the node that it is modelled on.
-        node = replace(node, metadata=replace(node.metadata, name=self.node.like))
-        return _with_statuses(cluster, lambda groups: (*groups, status), template_entry(name, node))
+        node = replace(node, metadata=replace(node.metadata, name=self.node.copied_node))
+        return _with_statuses(
+            cluster, lambda groups: (*groups, status), node_template_entry(name, node)
+        )
 
 
 def status_command(cluster: ClusterView) -> str:
     """Return the command that shows what Cluster Autoscaler knows of its node groups."""
-    config_map = status_map(cluster.snapshot)
+    config_map = autoscaler_status_config_map(cluster.snapshot)
     return kubectl(
         "describe",
         "configmap",
-        STATUS_MAP,
+        STATUS_CONFIG_MAP,
         "-n",
         config_map.namespace if config_map else "kube-system",
     )
@@ -300,7 +307,7 @@ def _with_statuses(
 
     `extra_data` has further entries for the data of that ConfigMap.
     """
-    config_map = status_map(cluster.snapshot)
+    config_map = autoscaler_status_config_map(cluster.snapshot)
     assert config_map is not None
     data = with_node_groups(config_map.data, change) | (extra_data or {})
     return cluster.with_objects([replace(config_map, data=data)])

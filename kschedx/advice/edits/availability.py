@@ -10,7 +10,7 @@ An edit is one change within a fix (see `edit.py`). Its `apply...` methods make 
 from collections.abc import Iterator
 from typing import ClassVar, cast
 
-from kschedx.advice.edits.edit import Cost, Edit, Step, W, Wording
+from kschedx.advice.edits.edit import Cost, Edit, Step, Wording, WorkloadT
 from kschedx.advice.kubectl.diffs import Diff
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
@@ -95,7 +95,7 @@ class KeepReplicas(Edit):
 
     owner: Owner
     """The workload whose manifest is edited."""
-    stated: int | None
+    manifest_replicas: int | None
     """The replicas in the new manifest; None if it no longer has that field."""
     replicas: int
     """The number of replicas that the workload has now, and is to keep."""
@@ -106,13 +106,15 @@ class KeepReplicas(Edit):
     def message(self) -> str:
         if not self.is_autoscaled:
             return f"set replicas to {self.replicas} in the manifest of {self.owner}"
-        if self.stated is None:
+        if self.manifest_replicas is None:
             return f"first remove replicas from the last applied manifest of {self.owner}"
         return f"remove replicas from the manifest of {self.owner}"
 
     def rows(self, wording: Wording) -> Iterator[Row]:
         added = () if self.is_autoscaled else (f"+ replicas: {self.replicas}",)
-        removed = () if self.stated is None else (f"- replicas: {self.stated}",)
+        removed = (
+            () if self.manifest_replicas is None else (f"- replicas: {self.manifest_replicas}",)
+        )
         if removed or added:
             yield Diff(str(self.owner), "spec", (*removed, *added)).row
         if (owners := self._field_owners_if_reset(wording.cluster)) is None:
@@ -156,8 +158,10 @@ class KeepReplicas(Edit):
     def for_workload(self, item: Workload, stored: Workload | None) -> Edit | None:
         if not (isinstance(item, Scalable) and isinstance(stored, Scalable)):
             return None
-        stated = None if self.stated is None else item.replicas
-        return replace(self, owner=Owner.of(item), stated=stated, replicas=stored.replicas)
+        stated = None if self.manifest_replicas is None else item.replicas
+        return replace(
+            self, owner=Owner.of(item), manifest_replicas=stated, replicas=stored.replicas
+        )
 
-    def apply_to_workload(self, workload: W) -> W:
-        return cast("W", cast("Scalable", workload).with_replicas(self.replicas))
+    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
+        return cast("WorkloadT", cast("Scalable", workload).with_replicas(self.replicas))

@@ -17,8 +17,8 @@ from kschedx.advice.edits.edit import (
     Edit,
     KeyedEdit,
     Step,
-    W,
     Wording,
+    WorkloadT,
 )
 from kschedx.advice.kubectl.recreation import (
     copy_class_command,
@@ -49,7 +49,7 @@ from kschedx.model.api.storage import (
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.claims import (
     bound_to_each_other,
-    is_own_claim,
+    is_claim_named_after,
     recreate_unbound,
     storage_class_name,
     volume_of,
@@ -64,8 +64,8 @@ from kschedx.model.cluster.printed_commands import (
     replace_command,
 )
 from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.cluster.storage_classes import classes_by_use, default_turned_off
-from kschedx.model.cluster.unused_claims import is_unused
+from kschedx.model.cluster.storage_classes import classes_by_use, disabled_default_class
+from kschedx.model.cluster.unused_claims import is_volume_unused
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.snapshot import key_of
 
@@ -80,7 +80,7 @@ class MovePodsWithoutClaims(DeletePods):
     usual_kind: ClassVar[RemedyKind] = RemedyKind.LOSE_DATA
     claims: tuple[str, ...] = ()
     """The claims that are deleted with the pods, as "namespace/name"."""
-    lost: tuple[str, ...] = ()
+    deleted_volumes: tuple[str, ...] = ()
     """The volumes that are deleted with their claims, because their reclaim policy is Delete."""
 
     @classmethod
@@ -88,7 +88,7 @@ class MovePodsWithoutClaims(DeletePods):
         cls, node: str, pods: tuple[str, ...], claims: tuple[str, ...], cluster: ClusterView
     ) -> Self:
         """Create the edit that moves these pods off the node and deletes their claims."""
-        return cls(node, pods, claims=claims, lost=volumes_deleted_with(claims, cluster))
+        return cls(node, pods, claims=claims, deleted_volumes=volumes_deleted_with(claims, cluster))
 
     @property
     def message(self) -> str:
@@ -97,7 +97,7 @@ class MovePodsWithoutClaims(DeletePods):
 
     def warning(self, wording: Wording, harm: str) -> str:
         claims = f"{inflect(len(self.claims), 'claim', 'claims')} {wording.names(self.claims)}"
-        loss = "the data would be lost" if self.lost else "the new volume would be empty"
+        loss = "the data would be lost" if self.deleted_volumes else "the new volume would be empty"
         return f"Do not delete {claims} to move {wording.names(self.pods)}: {loss}."
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
@@ -168,7 +168,7 @@ class RecreateClaim(Edit):
     claim: str
     """The claim, as "namespace/name"."""
     volume: str
-    lost: bool
+    deletes_volume: bool
     """Whether the volume is deleted with the claim, because its reclaim policy is Delete."""
     storage_class: str
     """The class of the new claim. If it binds immediately, a late-binding copy of it is used."""
@@ -194,7 +194,7 @@ class RecreateClaim(Edit):
             if item.provisioner == old_class.provisioner
             and item.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER
         )
-        unused = is_unused(claim, pod, cluster)
+        unused = is_volume_unused(claim, pod, cluster)
         binds_late = old_class.name in late_classes
         if binds_late and not unused:
             return None  # the volume was made for a scheduled pod, which has probably used it
@@ -215,7 +215,7 @@ class RecreateClaim(Edit):
     def rows(self, wording: Wording) -> Iterator[Row]:
         proof = "its volume is newer than the pod, which has never had a node"
         yield Row(Label.NOTE, proof, is_detail=True)
-        if is_own_claim(self.claim, wording.pod):
+        if is_claim_named_after(self.claim, wording.pod):
             yield Row(
                 Label.HARM, "gives up its volume, which is empty unless you copied data to it"
             )
@@ -223,18 +223,20 @@ class RecreateClaim(Edit):
             yield Row(Label.HARM, "gives up its volume: make sure that no other pod wrote to it")
 
     def warning(self, wording: Wording, harm: str) -> str:
-        loss = "its data would be lost" if self.lost else "its new volume would be empty"
+        loss = "its data would be lost" if self.deletes_volume else "its new volume would be empty"
         return f"Do not delete claim {wording.name(self.claim)}: {loss}."
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         claim = cluster.snapshot.all(PersistentVolumeClaim)[self.claim]
         new = recreate_unbound(claim, self.storage_class)
-        cluster = cluster.without_objects(PersistentVolume, [self.volume] if self.lost else [])
+        cluster = cluster.without_objects(
+            PersistentVolume, [self.volume] if self.deletes_volume else []
+        )
         return cluster.with_objects([*_late_binding_version(self.storage_class, cluster), new])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         # No printed command may delete data, and another pod may have written to a shared claim.
-        if not (self.unused and is_own_claim(self.claim, pod)):
+        if not (self.unused and is_claim_named_after(self.claim, pod)):
             return Step(self.code, self.message)
         class_name = self.storage_class
         create_class = ""
@@ -337,31 +339,33 @@ class ProvideClaim(KeyedEdit):
     claim: str
     """The claim, as "namespace/name"."""
     storage_class: str
-    former: str | None
+    former_class: str | None
     """The claim's current StorageClass, which is immutable.
 
     It is empty if the claim does not set a class, two quotation marks if the claim sets an empty
     name, and None if the claim does not exist.
     """
 
-    others: tuple[str, ...] = ()
+    other_claims: tuple[str, ...] = ()
     """The claims of the workload's other replicas, which get the same edit."""
     volume: str = ""
     """The existing volume for whose sake the class is chosen; empty if one is provisioned."""
     is_former_wrong: bool = False
-    """Whether `former` does not exist, or is an empty name that only turns the default off."""
+    """Whether `former_class` is missing, or is an empty name that only turns the default off."""
     rank: int = 0
     """The number of classes that the cluster uses more than this one."""
 
     @property
-    def corrects(self) -> bool:
+    def corrects_misspelling(self) -> bool:
         return self.is_former_wrong
 
     @property
     def remedy(self) -> RemedyKind:
-        if self.is_former_wrong or likely_intended_name(self.former or "", [self.storage_class]):
+        if self.is_former_wrong or likely_intended_name(
+            self.former_class or "", [self.storage_class]
+        ):
             return RemedyKind.CORRECT_VALUE
-        return RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM if self.former else super().remedy
+        return RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM if self.former_class else super().remedy
 
     @classmethod
     def of(cls, key: str, storage_class: str, cluster: ClusterView) -> Self:
@@ -373,31 +377,33 @@ class ProvideClaim(KeyedEdit):
             return cls(key, storage_class, None, rank=rank)
         others = _claims_of_other_replicas(key, claim, cluster)
         # The API lets an unset class be set, but not one that is set to "".
-        former = "" if claim.takes_default else storage_class_name(claim) or '""'
+        former = "" if claim.uses_default_class else storage_class_name(claim) or '""'
         is_missing = storage_class_name(claim) not in ("", *class_names)
-        is_wrong = is_missing or bool(default_turned_off(claim, cluster.snapshot))
+        is_wrong = is_missing or bool(disabled_default_class(claim, cluster.snapshot))
         return cls(key, storage_class, former, others, is_former_wrong=is_wrong, rank=rank)
 
     def message_in(self, namespace: str) -> str:
-        keys = (self.claim, *self.others)
+        keys = (self.claim, *self.other_claims)
         claims = noun_and_names("claim", [relative_name(key, namespace) for key in keys])
-        if self.former == "":
+        if self.former_class == "":
             return f"set StorageClass {self.storage_class} on {claims}"
-        verb = "create" if self.former is None else "recreate"
+        verb = "create" if self.former_class is None else "recreate"
         return f"{verb} {claims} with StorageClass {self.storage_class}"
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         existing = cluster.snapshot.all(PersistentVolumeClaim)
-        claims = (existing.get(key) or self._assumed_claim() for key in (self.claim, *self.others))
+        claims = (
+            existing.get(key) or self._assumed_claim() for key in (self.claim, *self.other_claims)
+        )
         changed = (
             replace(claim, spec=replace(claim.spec, storage_class_name=self.storage_class))
             for claim in claims
         )
         return cluster.with_objects([*_late_binding_version(self.storage_class, cluster), *changed])
 
-    def apply_to_workload(self, workload: W) -> W:
+    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
         """Give the class to the claim template too, from which later replicas get their claims."""
-        if self.former is None:
+        if self.former_class is None:
             return workload
         stem = _without_ordinal(self.claim)
         for index, template in enumerate(workload.claim_templates):
@@ -407,12 +413,12 @@ class ProvideClaim(KeyedEdit):
 
     def rows(self, wording: Wording) -> Iterator[Row]:
         yield from super().rows(wording)
-        if self.former is None:
+        if self.former_class is None:
             yield Row(Label.NOTE, "replace SIZE with what the app needs, such as 10Gi")
 
     def can_be_made_in(self, cluster: ClusterView) -> bool:
         exists = self.claim in cluster.snapshot.all(PersistentVolumeClaim)
-        return exists == (self.former is not None)
+        return exists == (self.former_class is not None)
 
     def _creation_command(self) -> str:
         namespace, _, name = self.claim.partition("/")
@@ -435,12 +441,12 @@ class ProvideClaim(KeyedEdit):
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         namespace, _, name = self.claim.partition("/")
-        if self.former is None:
+        if self.former_class is None:
             return Step(self.code, self.message, command=self._creation_command())
-        keys = (self.claim, *self.others)
+        keys = (self.claim, *self.other_claims)
         spec = {"storageClassName": self.storage_class}
         template = _template_of(self.claim, pod, cluster)
-        if not self.former:  # an unset class can be patched; any other needs a new claim
+        if not self.former_class:  # an unset class can be patched; any other needs a new claim
             body = compact_json({"spec": spec})
             names = (key.partition("/")[2] for key in keys)
             commands = (

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Final, Self
 
 from kschedx.advice.edits.added_nodes import AddNode
-from kschedx.advice.edits.edit import Edits, Step, kind_of
+from kschedx.advice.edits.edit import Edits, Step, remedy_kind_of
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.kubectl.checks import Check
 from kschedx.advice.remedy_kinds import RemedyKind
@@ -34,12 +34,12 @@ _KNOWN_TO_ADMINS: Final = frozenset(
 """The placeholders that a cluster's administrator can fill in without being told how."""
 
 
-def names_of(cloud: Cloud, node: Node, snapshot: Snapshot, group: str = "") -> Names:
+def cloud_names_of_node(cloud: Cloud, node: Node, snapshot: Snapshot, group: str = "") -> Names:
     """Return the values for a cloud's commands that the kubeconfig and the node reveal.
 
     `group` is the name of the node's group in Cluster Autoscaler's status, if it has one.
     """
-    in_node = clouds.names_in(_identifying_texts(node, group), cloud.in_node)
+    in_node = clouds.extract_names(_identifying_texts(node, group), cloud.node_sources)
     return {**snapshot.cloud_names.get(cloud.name, {}), **in_node}
 
 
@@ -48,8 +48,8 @@ def cluster_names(cloud: Cloud, cluster: ClusterView) -> Names:
     for view in cluster.nodes.values():
         node_cloud = clouds.cloud_of(view.node)
         if node_cloud and node_cloud.name == cloud.name:
-            return names_of(cloud, view.node, cluster.snapshot)
-    return names_of(cloud, Node(), cluster.snapshot)
+            return cloud_names_of_node(cloud, view.node, cluster.snapshot)
+    return cloud_names_of_node(cloud, Node(), cluster.snapshot)
 
 
 def with_cloud_commands(
@@ -93,10 +93,12 @@ class CloudPool(Record):
         node = cluster.nodes[like].node
         if (kind := _find_pool_kind(node, group, has_total=has_total)) is None:
             return None
-        pool_names = clouds.plain_names(
+        pool_names = clouds.safe_names(
             (("pool", node.labels.get(kind.label, "")), ("group", group))
         )
-        return cls(kind, {**names_of(kind.cloud, node, cluster.snapshot, group), **pool_names})
+        return cls(
+            kind, {**cloud_names_of_node(kind.cloud, node, cluster.snapshot, group), **pool_names}
+        )
 
     def count_nodes(self, cluster: ClusterView) -> int | None:
         """Count the cluster's nodes that are in this pool; None if its name is not known."""
@@ -104,7 +106,7 @@ class CloudPool(Record):
             return None
         return sum(self.of(name, cluster) == self for name in cluster.nodes)
 
-    def fill(self, step: Step, templates: tuple[str, ...], values: Values) -> Step:
+    def add_commands_to(self, step: Step, templates: tuple[str, ...], values: Values) -> Step:
         """Return the step with the commands `templates`, filled in with `values` and `names`.
 
         The step's hints say where to find the values of the remaining placeholders.
@@ -152,13 +154,19 @@ def _find_pool_kind(node: Node, group: str, *, has_total: bool) -> PoolKind | No
     return clouds.AUTO_SCALING_GROUP if in_group and clouds.cloud_of(node) is clouds.AWS else None
 
 
-def kind_in(edits: Edits, cluster: ClusterView) -> RemedyKind:
+def remedy_kind_in_cluster(edits: Edits, cluster: ClusterView) -> RemedyKind:
     """Return the kind of a fix in this cluster, which decides its place in the list of fixes.
 
     Adding nodes counts as `GROW_POOL` only if a command does it, and otherwise as `ADD_MACHINES`.
     """
     copied_nodes = (
-        edit.like for edit in edits if isinstance(edit, AddNode) and edit.like in cluster.nodes
+        edit.copied_node
+        for edit in edits
+        if isinstance(edit, AddNode) and edit.copied_node in cluster.nodes
     )
     lacks_command = any(CloudPool.of(name, cluster) is None for name in copied_nodes)
-    return max(kind_of(edits), RemedyKind.ADD_MACHINES) if lacks_command else kind_of(edits)
+    return (
+        max(remedy_kind_of(edits), RemedyKind.ADD_MACHINES)
+        if lacks_command
+        else remedy_kind_of(edits)
+    )

@@ -37,7 +37,7 @@ class CorrectNodeLabel(MeantLabel, PodEdit):
     """Whether the new value is merely the only one that the nodes have."""
 
     @property
-    def corrects(self) -> bool:
+    def corrects_misspelling(self) -> bool:
         return not self.is_guess
 
     @property
@@ -66,10 +66,10 @@ class CorrectValue(MeantValue, PodEdit):
 
     @classmethod
     def of(cls, value: MeantValue) -> Self:
-        return cls(value.noun, value.wrong, value.right, value.place)
+        return cls(value.noun, value.wrong, value.right, value.field_pattern)
 
     @property
-    def corrects(self) -> bool:
+    def corrects_misspelling(self) -> bool:
         # A subclass with a higher cost makes a real change, and does not mend a misspelling.
         return self.cost is Cost.REPAIRED
 
@@ -82,7 +82,7 @@ class CorrectValue(MeantValue, PodEdit):
 
     def unread_patch(self, original: Any, path: str) -> tuple[Operation, ...]:
         dotted_path = path[1:].replace("/", ".")  # `path` is a JSON pointer
-        return tuple(self.operations(value_at(original, dotted_path), path))
+        return tuple(self.patch_operations(value_at(original, dotted_path), path))
 
 
 class RestoreValue(CorrectValue):
@@ -155,7 +155,7 @@ class CorrectStorageClass(Edit):
         document = as_document(cluster.snapshot.all(StorageClass)[self.name])
         # The value is the provisioner, or one of the `values` of `allowedTopologies`.
         correction = CorrectValue(self.noun, self.wrong, self.right, r"provisioner|values/\d+")
-        return list(correction.operations(document, ""))
+        return list(correction.patch_operations(document, ""))
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         item = cluster.snapshot.all(StorageClass)[self.name]
@@ -172,7 +172,7 @@ class CorrectTaint(MeantTaint, Edit):
     code: ClassVar[str] = "correct-taint"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
     cost: ClassVar[Cost] = Cost.REPAIRED
-    ask: ClassVar[str] = NODE_OWNER
+    approver: ClassVar[str] = NODE_OWNER
 
     @property
     def message(self) -> str:
@@ -195,7 +195,7 @@ class CorrectVolumeNode(Edit):
     code: ClassVar[str] = "correct-volume-node"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
     cost: ClassVar[Cost] = Cost.REPAIRED
-    corrects: ClassVar[bool] = True
+    corrects_misspelling: ClassVar[bool] = True
     volume: str
     wrong: str
     right: str
@@ -213,7 +213,7 @@ class CorrectVolumeNode(Edit):
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         volume = cluster.snapshot.all(PersistentVolume)[self.volume]
         correction = CorrectValue("node", self.wrong, self.right, r"nodeAffinity/.+/values/\d+")
-        patch = correction.operations(as_document(volume.spec), "")
+        patch = correction.patch_operations(as_document(volume.spec), "")
         return cluster.with_objects([replace(volume, spec=apply_patch(volume.spec, patch))])
 
 

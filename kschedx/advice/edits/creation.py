@@ -10,7 +10,7 @@ An edit is one change within a fix (see `edit.py`). Its `apply...` methods make 
 from typing import Any, ClassVar, Final
 
 from kschedx.advice.edits.corrections import CorrectValue
-from kschedx.advice.edits.edit import Cost, Edit, PodEdit, Step, W, Wording
+from kschedx.advice.edits.edit import Cost, Edit, PodEdit, Step, Wording, WorkloadT
 from kschedx.advice.edits.manual import waiting_step
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
@@ -19,7 +19,7 @@ from kschedx.model.api.core import Namespace
 from kschedx.model.api.json_patch import Operation
 from kschedx.model.api.pod import Container, Pod
 from kschedx.model.api.quantity import Quantity, to_nano
-from kschedx.model.api.workloads.workload import CHANGED_FIELDS, Templated, Workload
+from kschedx.model.api.workloads.workload import CHANGED_FIELDS_ANNOTATION, Templated, Workload
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.printed_commands import (
     kubectl,
@@ -27,9 +27,9 @@ from kschedx.model.cluster.printed_commands import (
 )
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.views import ClusterView
-from kschedx.model.snapshot.admission.pod_security import ENFORCE
-from kschedx.model.snapshot.admission.unread_fields import ACCOUNT
-from kschedx.model.snapshot.snapshot import Contents, with_annotation
+from kschedx.model.snapshot.admission.pod_security import ENFORCE_LABEL
+from kschedx.model.snapshot.admission.unread_fields import ACCOUNT_ANNOTATION
+from kschedx.model.snapshot.snapshot import ConfigContents, with_annotation
 
 
 class UnreadFieldEdit(PodEdit):
@@ -44,11 +44,11 @@ class UnreadFieldEdit(PodEdit):
     def apply_to_pod(self, pod: Pod) -> Pod:
         return pod
 
-    def apply_to_workload(self, workload: W) -> W:
+    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
         # The annotation stands in for the field, so that a simulation sees a new template.
-        before = workload.template.metadata.annotations.get(CHANGED_FIELDS)
+        before = workload.template.metadata.annotations.get(CHANGED_FIELDS_ANNOTATION)
         fields = ", ".join(filter(None, (before, self.field)))
-        return workload.with_template_annotation(CHANGED_FIELDS, fields)
+        return workload.with_template_annotation(CHANGED_FIELDS_ANNOTATION, fields)
 
     def workload_step(self, workload: Templated) -> Step:
         patch = self.unread_patch(None, "/spec/template/spec")
@@ -62,7 +62,7 @@ class CorrectServiceAccount(UnreadFieldEdit):
     usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
     cost: ClassVar[Cost] = Cost.REPAIRED
     field: ClassVar[str] = "serviceAccountName"
-    corrects: ClassVar[bool] = True
+    corrects_misspelling: ClassVar[bool] = True
     correction: CorrectValue
 
     @property
@@ -72,8 +72,10 @@ class CorrectServiceAccount(UnreadFieldEdit):
     def describe(self, wording: Wording) -> str:
         return self.correction.describe(wording)
 
-    def apply_to_workload(self, workload: W) -> W:
-        return with_annotation(super().apply_to_workload(workload), ACCOUNT, self.correction.right)
+    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
+        return with_annotation(
+            super().apply_to_workload(workload), ACCOUNT_ANNOTATION, self.correction.right
+        )
 
     def unread_patch(self, original: Any, path: str) -> tuple[Operation, ...]:
         return ({"op": "replace", "path": f"{path}/{self.field}", "value": self.correction.right},)
@@ -96,12 +98,12 @@ class LowerSecurityLevel(Edit):
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         item = cluster.snapshot.all(Namespace)[self.namespace]
-        labels = {**item.metadata.labels, ENFORCE: self.level}
+        labels = {**item.metadata.labels, ENFORCE_LABEL: self.level}
         return cluster.with_objects([replace(item, metadata=replace(item.metadata, labels=labels))])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         command = kubectl(
-            "label", "namespace", self.namespace, f"{ENFORCE}={self.level}", "--overwrite"
+            "label", "namespace", self.namespace, f"{ENFORCE_LABEL}={self.level}", "--overwrite"
         )
         return Step(self.code, self.message, command=command)
 
@@ -125,7 +127,7 @@ class SetResources(PodEdit):
     def describe(self, wording: Wording) -> str:
         return self.message
 
-    def describe_with(self, others: Any, wording: Wording) -> str:
+    def describe_together(self, others: Any, wording: Wording) -> str:
         amounts_by_field: dict[str, set[str]] = {}
         for edit in (self, *others):
             amounts = amounts_by_field.setdefault(f"{edit.side}.{edit.resource}", set())
@@ -212,7 +214,7 @@ class ProvideKeys(Edit):
         snapshot = cluster.snapshot
         address = (self.kind, self.namespace, self.name)
         # A snapshot has no data of such objects. It only records what a simulated change wrote.
-        contents = Contents(keys=dict.fromkeys(self.keys, True), is_assumed=not self.exists)
+        contents = ConfigContents(keys=dict.fromkeys(self.keys, True), is_assumed=not self.exists)
         rewritten = {**snapshot.rewritten, address: contents}
         return cluster.with_snapshot(replace(snapshot, rewritten=rewritten))
 
@@ -248,7 +250,7 @@ class Resume(Edit):
     def message(self) -> str:
         return f"resume {self.target.kind} {self.target.name}"
 
-    def apply_to_workload(self, workload: W) -> W:
+    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
         untyped: Any = workload
         return replace(workload, spec=replace(untyped.spec, **{self.field: False}))
 

@@ -32,7 +32,7 @@ class DeletePods(Edit):
     """The pods to delete, as "namespace/name"."""
 
     @property
-    def ask(self) -> str:
+    def approver(self) -> str:
         return f"the owner of {' and '.join(self.pods)}"
 
     @property
@@ -74,7 +74,7 @@ class DeleteBarePod(DeletePods):
 
     proviso: ClassVar[str] = "if nobody needs it"
     shrinks_other: ClassVar[bool] = True
-    is_ask_obvious: ClassVar[bool] = True
+    is_approver_obvious: ClassVar[bool] = True
 
     @property
     def remedy(self) -> RemedyKind:

@@ -202,7 +202,7 @@ class DeleteDeviceClaim(KeyedEdit):
     """The ResourceClaim, as "namespace/name"."""
 
     @property
-    def ask(self) -> str:
+    def approver(self) -> str:
         return f"the owner of claim {self.claim}"
 
     def message_in(self, namespace: str) -> str:
@@ -257,7 +257,7 @@ class DeviceClassEdit(Edit):
     """Base class of the edits of a DeviceClass, which can be patched in place."""
 
     cost: ClassVar[Cost] = Cost.REPAIRED
-    ask: ClassVar[str] = NODE_OWNER
+    approver: ClassVar[str] = NODE_OWNER
 
     device_class: str
 

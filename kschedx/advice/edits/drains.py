@@ -12,9 +12,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import ClassVar, Final, Self, cast
 
-from kschedx.advice.edits.edit import Cost, Edit, Step, W, Wording
+from kschedx.advice.edits.edit import Cost, Edit, Step, Wording, WorkloadT
 from kschedx.advice.edits.workloads import WorkloadEdit
-from kschedx.advice.kubectl.diffs import nested
+from kschedx.advice.kubectl.diffs import object_with_path
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import inflect, join_few_names, join_names, noun_and_names
@@ -34,9 +34,9 @@ from kschedx.model.cluster.printed_commands import (
 )
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.views import ClusterView
-from kschedx.model.ecosystem.compared_operators import COMPARED, NOT_COMPARED
+from kschedx.model.ecosystem.compared_operators import COMPARED_OPERATORS, NOT_COMPARED
 
-BYPASS: Final = "--disable-eviction"
+DISABLE_EVICTION: Final = "--disable-eviction"
 """The option with which kubectl deletes pods instead of evicting them, and so ignores budgets."""
 
 
@@ -52,24 +52,24 @@ class AddDrainOptions(Edit):
     nodes: tuple[str, ...]
     added: tuple[str, ...]
     """The options to add."""
-    every: tuple[str, ...]
+    all_options: tuple[str, ...]
     """All options of the resulting kubectl drain command."""
-    with_data: tuple[str, ...] = ()
+    pods_losing_data: tuple[str, ...] = ()
     """Pods whose emptyDir volumes are lost."""
 
     @property
     def is_auxiliary(self) -> bool:
-        return BYPASS not in self.added
+        return DISABLE_EVICTION not in self.added
 
     @property
-    def ask(self) -> str:
-        if self.with_data:
-            return f"the owner of {join_names(self.with_data)}"
-        return "the owners of the PodDisruptionBudgets" if BYPASS in self.added else ""
+    def approver(self) -> str:
+        if self.pods_losing_data:
+            return f"the owner of {join_names(self.pods_losing_data)}"
+        return "the owners of the PodDisruptionBudgets" if DISABLE_EVICTION in self.added else ""
 
     @property
     def question(self) -> str:
-        return "whether the data in emptyDir may be lost" if self.with_data else ""
+        return "whether the data in emptyDir may be lost" if self.pods_losing_data else ""
 
     @property
     def message(self) -> str:
@@ -79,14 +79,14 @@ class AddDrainOptions(Edit):
         return f"add {join_names(self.added)} to the drain command"
 
     def rows(self, wording: Wording) -> Iterator[Row]:
-        if self.with_data:
+        if self.pods_losing_data:
             yield Row(Label.ASK, "whoever needs that data")
-        if BYPASS in self.added:
+        if DISABLE_EVICTION in self.added:
             yield Row(Label.HARM, "ignores all PodDisruptionBudgets")
             yield Row(Label.ASK, "the owners of the PodDisruptionBudgets")
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        command = kubectl("drain", *self.nodes, *sorted({*self.every, *self.added}))
+        command = kubectl("drain", *self.nodes, *sorted({*self.all_options, *self.added}))
         return Step(self.code, self.message, command=command)
 
 
@@ -109,7 +109,7 @@ class RestartElsewhere(BeforeDrain):
     def rows(self, wording: Wording) -> Iterator[Row]:
         yield Row(Label.ASK, "the workload's owner", is_detail=True)
 
-    def apply_to_workload(self, workload: W) -> W:
+    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
         if Owner.of(workload) != self.owner:
             return workload
         assert isinstance(workload, Rollable)
@@ -120,7 +120,7 @@ class RestartElsewhere(BeforeDrain):
         are = inflect(len(self.nodes), "is", "are")
         return f"restart Deployment {self.workload} while {join_names(self.nodes)} {are} cordoned"
 
-    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
         names = [wording.name(edit.workload) for edit in (self, *others)]
         deployments = f"{inflect(len(names), 'Deployment', 'Deployments')} {join_few_names(names)}"
         if nodes := not_cordoned(self.nodes, wording.cluster):
@@ -128,9 +128,9 @@ class RestartElsewhere(BeforeDrain):
         return f"restart {deployments}, whose new pods then start on other nodes"
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        commands = [kubectl("rollout", "restart", *self.arguments)]
+        commands = [kubectl("rollout", "restart", *self.kubectl_arguments)]
         if self.waits:
-            commands.append(kubectl("rollout", "status", *self.arguments))
+            commands.append(kubectl("rollout", "status", *self.kubectl_arguments))
         command = join_commands(commands)
         prerequisite = cordon(self.nodes, cluster)
         return Step(self.code, self.message, command=command, prerequisite=prerequisite)
@@ -161,7 +161,7 @@ class AddReplicaForDrain(BeforeDrain):
         name = f"{self.kind} {wording.name(self.workload)}"
         return f"scale {name} from {self.before} to {self.replicas} replicas for now"
 
-    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
         names = join_few_names([wording.name(edit.workload) for edit in (self, *others)])
         return f"add a replica to {names} for now"
 
@@ -169,18 +169,18 @@ class AddReplicaForDrain(BeforeDrain):
         yield Row(Label.ASK, "the workload's owner", is_detail=True)
         yield from _cordon_note(not_cordoned(self.nodes, wording.cluster))
 
-    def apply_to_workload(self, workload: W) -> W:
+    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
         if Owner.of(workload) != self.owner:
             return workload
-        return cast("W", cast("Scalable", workload).with_replicas(self.replicas))
+        return cast("WorkloadT", cast("Scalable", workload).with_replicas(self.replicas))
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        wait = kubectl("rollout", "status", *self.arguments)
+        wait = kubectl("rollout", "status", *self.kubectl_arguments)
         workload = cluster.snapshot.get(workload_kind(self.kind), self.workload)
         # kubectl rollout knows only the built-in kinds, and refuses the strategy OnDelete.
         if is_custom_workload(self.kind) or not (workload and workload.replaces_pods):
             ready = f"--for=jsonpath={{.status.readyReplicas}}={self.replicas}"
-            wait = kubectl("wait", *self.arguments, ready, "--timeout=10m")
+            wait = kubectl("wait", *self.kubectl_arguments, ready, "--timeout=10m")
         command = join_commands((self.scale_command, wait)) if self.waits else self.scale_command
         target = ObjectIdentity(*self.owner)
         return Step(self.code, self.message, target, (), command, cordon(self.nodes, cluster))
@@ -217,7 +217,7 @@ class BudgetEdit(Edit):
     """The PodDisruptionBudget, as "namespace/name"."""
 
     @property
-    def ask(self) -> str:
+    def approver(self) -> str:
         return f"the owner of PodDisruptionBudget {self.budget}"
 
     def rows(self, wording: Wording) -> Iterator[Row]:
@@ -253,7 +253,7 @@ class AllowOneEviction(BudgetEdit):
     def message(self) -> str:
         return f"set maxUnavailable: 1 in PodDisruptionBudget {self.budget}"
 
-    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
         return f"set maxUnavailable 1 in {self.name_with(others, wording)}"
 
     def apply_to_budget(self, budget: PodDisruptionBudget) -> PodDisruptionBudget:
@@ -312,14 +312,14 @@ class SetOperatorField(Edit):
         return f"spec.{self.path}: {compact_json(self.value)}"
 
     @property
-    def ask(self) -> str:
+    def approver(self) -> str:
         return f"the owner of {self.resource}"
 
     @property
     def message(self) -> str:
         return f"set {self.setting} in {self.resource}"
 
-    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
         if any(other.setting != self.setting for other in others):
             return ""
         resources = join_few_names([edit.resource for edit in (self, *others)])
@@ -333,11 +333,11 @@ class SetOperatorField(Edit):
     @property
     def _is_compared(self) -> bool:
         """Whether kschedx is tested against the real operator. Only then is a patch printed."""
-        return (self.group, self.target.kind) in COMPARED
+        return (self.group, self.target.kind) in COMPARED_OPERATORS
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         target = self.target
-        change = nested(f"spec.{self.path}", self.value)
+        change = object_with_path(f"spec.{self.path}", self.value)
         patch = ResourcePatch(self.group, target.kind, target.namespace, target.name, change)
         step = Step(self.code, self.message, target, prerequisite=cordon(self.nodes, cluster))
         if not self._is_compared:

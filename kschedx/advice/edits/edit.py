@@ -12,7 +12,7 @@ import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, ClassVar, Final, Self, TypeVar, cast
 
-from kschedx.advice.kubectl.recreation import recreatable, recreate_command
+from kschedx.advice.kubectl.recreation import find_recreatable, recreate_command
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, cached_property, replace
@@ -24,11 +24,11 @@ from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.release import is_older
 from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.workload import Templated, Workload
-from kschedx.model.cluster.operators import Operated
+from kschedx.model.cluster.operators import OperatorResource
 from kschedx.model.cluster.ownership import (
+    manifest_pod_spec,
     template_owner,
     top_controller_of,
-    written_spec,
 )
 from kschedx.model.cluster.printed_commands import ResourcePatch, patch_command
 from kschedx.model.cluster.references import ObjectIdentity
@@ -46,7 +46,7 @@ class Wording(Naming, dict=True):
     """The context for describing a fix: its pod and cluster, and the namespace that names omit."""
 
     pod: Pod
-    source: Operated | str = ""
+    source: OperatorResource | str = ""
     """What defines the pod's spec, such as "Deployment web"; empty if an operator has made it."""
     new: bool = False
     """Whether the pod is yet to be made from a new template, so that nothing needs a restart."""
@@ -75,7 +75,7 @@ class Wording(Naming, dict=True):
         return unit.number(before, needed=True), unit.number(after)
 
 
-W = TypeVar("W", bound=Templated)
+WorkloadT = TypeVar("WorkloadT", bound=Templated)
 
 
 class Cost(enum.IntEnum):
@@ -217,7 +217,7 @@ class Edit(Record):
     cost: ClassVar[Cost]
     usual_kind: ClassVar[RemedyKind]
     """The kind of fix, for their order. A subclass whose kind varies overrides `remedy` too."""
-    gives_up: ClassVar[bool] = False
+    removes_placement_rule: ClassVar[bool] = False
     """Whether the edit completely removes one of the pod's placement rules."""
     needs_diff: ClassVar[bool] = False
     """Whether to always show the edit's YAML diff, because its text does not say what to write."""
@@ -227,9 +227,9 @@ class Edit(Record):
     """Whether the edit changes a custom resource itself, so that its operator won't revert it."""
     defeats_workload: ClassVar[bool] = False
     """Whether the workload no longer does its job afterwards, or its rollout never ends."""
-    puts_back: ClassVar[bool] = False
+    restores_template: ClassVar[bool] = False
     """Whether the edit gives fields of the template the values that they had before a change."""
-    edits_kind: ClassVar[type[Object] | None] = None
+    raised_limit_kind: ClassVar[type[Object] | None] = None
     """The kind of object whose limit the edit raises, such as ResourceQuota; usually None.
 
     If the user's script writes such an object, the edit has to be made after the script.
@@ -238,8 +238,8 @@ class Edit(Record):
     """The first minor version of Kubernetes that has the edit's field by default."""
     shrinks_other: ClassVar[bool] = False
     """Whether the edit shrinks or stops another workload for good."""
-    is_ask_obvious: ClassVar[bool] = False
-    """Whether the action already shows who must agree, so that only --details prints `ask`."""
+    is_approver_obvious: ClassVar[bool] = False
+    """Whether the action already shows who must agree, so that only --details prints `approver`."""
 
     @property
     def remedy(self) -> RemedyKind:
@@ -254,7 +254,7 @@ class Edit(Record):
     @property
     def size(self) -> float:
         """How much the edit changes, to compare it with others of its kind."""
-        return self.gives_up
+        return self.removes_placement_rule
 
     @property
     def scales_to(self) -> int | None:
@@ -262,18 +262,18 @@ class Edit(Record):
         return None
 
     @property
-    def corrects(self) -> bool:
+    def corrects_misspelling(self) -> bool:
         """Whether the edit corrects a misspelling. Other fixes should then not work around it."""
         return False
 
     @property
-    def ask(self) -> str:
+    def approver(self) -> str:
         """Who must agree, such as "whoever runs the nodes"; empty if only the pod's owner must."""
         return ""
 
     @property
     def question(self) -> str:
-        """What to ask the people in `ask`, such as "whether n1 has a=b"; empty to just agree."""
+        """What to ask the `approver`, such as "whether n1 has a=b"; empty to just agree."""
         return ""
 
     @property
@@ -285,11 +285,11 @@ class Edit(Record):
         """
         return ()
 
-    def milder(self) -> Iterable[Self]:
+    def milder_versions(self) -> Iterable[Self]:
         """Return versions of the edit that change its amount less, the smallest change first."""
         return ()
 
-    def for_more(self, pods: int) -> Self:
+    def for_more_pods(self, pods: int) -> Self:
         """Return the edit with an amount for this many more pods; unchanged if it has no amount."""
         return self
 
@@ -303,9 +303,9 @@ class Edit(Record):
 
         It has no capital and no full stop, so that it can be joined with others.
         """
-        return self.describe_with((), wording) or self.message
+        return self.describe_together((), wording) or self.message
 
-    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
         """Return one instruction for this edit and others of its kind; empty if each needs one."""
         return ""
 
@@ -334,9 +334,9 @@ class Edit(Record):
     def rows(self, wording: Wording) -> Iterator[Row]:
         """Yield the edit's Harm, Ask and Note rows. What the simulation shows is not among them."""
         yield from (Row(Label.HARM, text) for text in self.drawbacks(wording.pod))
-        if self.ask:
-            text = ", ".join(filter(None, (self.ask, self.question)))
-            yield Row(Label.ASK, text, is_detail=self.is_ask_obvious)
+        if self.approver:
+            text = ", ".join(filter(None, (self.approver, self.question)))
+            yield Row(Label.ASK, text, is_detail=self.is_approver_obvious)
 
     def warning(self, wording: Wording, harm: str) -> str:
         """Return a sentence of the form "Do not ...: `harm`.".
@@ -357,7 +357,7 @@ class Edit(Record):
         """Return the changed cluster. An edit that needs the pod overrides `apply` instead."""
         return cluster
 
-    def apply_to_workload(self, workload: W) -> W:
+    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
         return workload
 
     def can_be_made_in(self, cluster: ClusterView) -> bool:
@@ -437,7 +437,7 @@ _MOST_COUNTS: Final = 5000
 class CountEdit(Edit):
     """Mixin for the edits that change a count from their field `before` to their field `after`."""
 
-    def milder(self: Any) -> list[Any]:
+    def milder_versions(self: Any) -> list[Any]:
         direction = 1 if self.after > self.before else -1
         step = direction * (abs(self.after - self.before) // _MOST_COUNTS + 1)
         return [replace(self, after=count) for count in range(self.before + step, self.after, step)]
@@ -446,7 +446,7 @@ class CountEdit(Edit):
 class AmountEdit(Edit):
     """Mixin for the edits that raise their field `resource` from `before` to `after`."""
 
-    def milder(self: Any) -> list[Any]:
+    def milder_versions(self: Any) -> list[Any]:
         amounts = round_amounts(self.resource, self.before, self.after)
         return [replace(self, after=amount) for amount in amounts]
 
@@ -454,7 +454,7 @@ class AmountEdit(Edit):
 Edits = tuple[Edit, ...]
 
 
-def kind_of(edits: Edits) -> RemedyKind:
+def remedy_kind_of(edits: Edits) -> RemedyKind:
     """Return the kind of a fix, which is that of its least preferred edit."""
     deciding_edits = [edit for edit in edits if not edit.is_auxiliary] or edits
     return max(edit.remedy for edit in deciding_edits)
@@ -472,7 +472,7 @@ def apply_all(edits: Edits, pod: Pod, cluster: ClusterView) -> tuple[Pod, Cluste
     return pod, cluster
 
 
-def apply_to_workload(edits: Iterable[Edit], workload: W) -> W:
+def apply_to_workload(edits: Iterable[Edit], workload: WorkloadT) -> WorkloadT:
     """Return the workload after the edits."""
     for edit in edits:
         workload = edit.apply_to_workload(workload)
@@ -529,7 +529,7 @@ class PodEdit(Edit):
     def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
         return self.apply_to_pod(pod), cluster
 
-    def apply_to_workload(self, workload: W) -> W:
+    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
         changed = workload.with_each_template(self._apply_to_template)
         return changed if changed == workload else changed.allowing_recreation()
 
@@ -546,7 +546,11 @@ class PodEdit(Edit):
         # If the template is not newer than the pod, admission has made the differences between
         # them. No patch of the template can change such a rule.
         by_admission = not differences.template_may_be_newer
-        if workload and by_admission and differences.touched_by(pod, self.apply_to_pod(pod)):
+        if (
+            workload
+            and by_admission
+            and differences.are_affected_by_edit(pod, self.apply_to_pod(pod))
+        ):
             return Step(self.code, self.message, ObjectIdentity.of(workload))
         if workload is None or workload.metadata.controller is not None:
             return self._manifest_step(pod, cluster.snapshot)
@@ -572,11 +576,11 @@ class PodEdit(Edit):
         path = POD_SPEC_PATHS.get(target.kind)
         if path is None:
             return Step(self.code, self.message, target)
-        item = recreatable(target, pod, snapshot)  # None if recreating it could lose something
+        item = find_recreatable(target, pod, snapshot)  # None if recreating it could lose something
         job = snapshot.get(Job, f"{pod.namespace}/{target.name}")
         job = job if job and job.metadata.uid == target.uid else None
         # The priority is computed from the class, and is in no manifest.
-        written = Pod(spec=written_spec(item or job or pod)).with_spec(priority=None)
+        written = Pod(spec=manifest_pod_spec(item or job or pod)).with_spec(priority=None)
         patch = json_patch(written.spec, self.apply_to_pod(written).spec, path)
         patch = patch or self.unread_patch(item and snapshot.original(item), path)
         command = recreate_command(item, patch, snapshot) if item and patch else ""

@@ -34,7 +34,7 @@ class DropHostPort(PodEdit):
     def message(self) -> str:
         return f"remove host port {self.port}/{self.protocol}"
 
-    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
         ports = noun_and_names("host port", [str(edit.port) for edit in (self, *others)])
         return f"remove the {ports} from {wording.workload}"
 
@@ -61,7 +61,7 @@ class ChangeHostPort(PodEdit):
     def describe(self, wording: Wording) -> str:
         return f"change the host port of {wording.workload} from {self.port} to {self.new_port}"
 
-    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
         numbers = join_few_names([str(edit.new_port) for edit in (self, *others)])
         return f"give {wording.workload} other host ports, such as {numbers}"
 
@@ -97,7 +97,7 @@ class LeaveHostNetwork(PodEdit):
     defeats_workload: ClassVar[bool] = True
     usual_kind: ClassVar[RemedyKind] = RemedyKind.RELAX_RULE
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
-    gives_up: ClassVar[bool] = True
+    removes_placement_rule: ClassVar[bool] = True
     drawback: ClassVar[str] = "it no longer sees or serves the node's network"
     message: ClassVar[str] = "set hostNetwork: false and remove every host port"
 

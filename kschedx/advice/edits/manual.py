@@ -13,9 +13,9 @@ from kschedx.advice.kubectl.diffs import Diff
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import as_sentence
-from kschedx.diagnosis.rows.row import Label, Row, not_simulated
+from kschedx.diagnosis.rows.row import Label, Row, not_simulated_row
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.printed_commands import saving_command
+from kschedx.model.cluster.printed_commands import save_objects_command
 from kschedx.model.cluster.views import ClusterView
 
 NO_FIX: Final = Row(Label.NOTE, "kschedx knows no fix for this")
@@ -52,9 +52,9 @@ class ManualStep(Edit):
     """The same change as edits, for its patch. If a simulation confirms them, they are used."""
     changes: bool = True
     """Whether the step changes something. Waiting or reading a log does not."""
-    always: bool = False
+    is_always_shown: bool = False
     """Whether to keep a step that only reads, even if the diagnosis already says where to look."""
-    follows: bool = False
+    is_follow_up: bool = False
     """Whether the step is needed as well as the one before it, and so is no alternative."""
     in_template: bool = False
     """Whether the step changes the pod's own template.
@@ -64,7 +64,7 @@ class ManualStep(Edit):
     """
     prefers_anti_affinity: bool = False
     """Whether the step makes the pod's required anti-affinity preferred."""
-    saves_input: bool = False
+    asks_for_more_input: bool = False
     """Whether the step only tells the user to save objects that kschedx has not read."""
     deleted_pods: tuple[str, ...] = ()
     """The pods that `command` deletes, as "namespace/name"."""
@@ -97,7 +97,7 @@ class ManualStep(Edit):
         rows = [*self.notes]
         is_check = not self.changes and (self.confirm or self.command)
         if self.result or not (is_check or self.remedy is RemedyKind.WAIT):
-            rows.append(not_simulated(self.result))
+            rows.append(not_simulated_row(self.result))
         if self.why_untested:
             rows.append(Row(Label.UNSURE, self.why_untested))
         return tuple(rows)
@@ -162,7 +162,9 @@ def waiting_step(message: str, until: str) -> Step:
     return Step(ManualStep.code, message, wait=until)
 
 
-APPLY: Final = waiting_step("apply the manifests", "until you have applied the manifests")
+APPLY_MANIFESTS_STEP: Final = waiting_step(
+    "apply the manifests", "until you have applied the manifests"
+)
 """The step in which the user applies the edited manifests."""
 
 
@@ -178,5 +180,5 @@ def no_fix_step(action: str, check: Check) -> ManualStep:
 
 def saving_step(action: str, resources: str, *notes: Row) -> ManualStep:
     """Return the step that saves objects, such as "nodes,pods", in the file more.json."""
-    command = saving_command(resources)
-    return ManualStep(action, notes, confirm=command, changes=False, saves_input=True)
+    command = save_objects_command(resources)
+    return ManualStep(action, notes, confirm=command, changes=False, asks_for_more_input=True)

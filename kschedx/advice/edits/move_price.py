@@ -14,7 +14,7 @@ from kschedx.model.cluster.pod_workload import top_controller_key
 from kschedx.model.cluster.views import ClusterView
 
 
-class Price(enum.IntEnum):
+class MovePrice(enum.IntEnum):
     """What it costs to move a pod, from least to most."""
 
     HARMLESS = 0

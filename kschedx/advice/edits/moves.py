@@ -12,9 +12,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import ClassVar, Final, Self
 
 from kschedx.advice.edits.edit import Cost, Edit, Edits, KeyedEdit, Step, Wording
-from kschedx.advice.edits.move_price import Price, count_ready
+from kschedx.advice.edits.move_price import MovePrice, count_ready
 from kschedx.advice.kubectl.diffs import Diff, field_diff, source_row
-from kschedx.advice.kubectl.recreation import recreatable, still_waits
+from kschedx.advice.kubectl.recreation import find_recreatable, still_waits_command
 from kschedx.advice.kubectl.scalers import scaler_edit
 from kschedx.advice.kubectl.shell import IF_LAST_SUCCEEDED, with_cleanup
 from kschedx.advice.remedy_kinds import RemedyKind
@@ -59,14 +59,14 @@ class MovePod(Edit):
     code: ClassVar[str] = "move-pods"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.MOVE_POD
     cost: ClassVar[Cost] = Cost.OTHER_POD
-    is_ask_obvious: ClassVar[bool] = True
+    is_approver_obvious: ClassVar[bool] = True
     pod: str
     """The pod, as "namespace/name"."""
     node: str
     """The node that the pod leaves."""
-    place: str
+    new_node: str
     """The node that the pod's replacement gets when the scheduler is replayed."""
-    price: Price
+    price: MovePrice
     """How much the move disrupts the pod's workload."""
     also_cordons: tuple[str, ...] = ()
     """The other nodes that the fix is freeing. The replacement must not go there either."""
@@ -86,14 +86,14 @@ class MovePod(Edit):
     """
 
     @property
-    def ask(self) -> str:
-        return "" if self.price is Price.HARMLESS else f"the owner of {self.pod}"
+    def approver(self) -> str:
+        return "" if self.price is MovePrice.HARMLESS else f"the owner of {self.pod}"
 
     @property
     def message(self) -> str:
-        return f"move {self.pod} from {self.node} to {self.place}"
+        return f"move {self.pod} from {self.node} to {self.new_node}"
 
-    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
         moves = self, *others
         nodes = join_few_names(list(dict.fromkeys(move.node for move in moves)))
         workload_count = len(_group_by_workload(moves, wording))
@@ -104,7 +104,9 @@ class MovePod(Edit):
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         pod = cluster.snapshot.all(Pod)[self.pod]
-        return cluster.without_pods([self.pod]).with_objects([pod.with_spec(node_name=self.place)])
+        return cluster.without_pods([self.pod]).with_objects(
+            [pod.with_spec(node_name=self.new_node)]
+        )
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         """Return the commands that evict the pod and wait for its replacement.
@@ -197,7 +199,7 @@ def move_rows(edits: Edits, wording: Wording) -> Iterator[Row]:
         yield Row(
             Label.NOTE,
             f"{wording.name(move.pod)} is evicted while {move.node} is cordoned, "
-            f"and its replacement fits {move.place}",
+            f"and its replacement fits {move.new_node}",
             is_detail=True,
         )
 
@@ -219,16 +221,16 @@ def _workload_rows(workload: str, moves: Sequence[MovePod], wording: Wording) ->
     pods = [wording.cluster.snapshot.all(Pod)[move.pod] for move in moves]
     price = moves[0].price
     ready = count_ready(pods[0], wording.cluster)
-    if price is Price.LOST_WORK:
+    if price is MovePrice.LOST_WORK:
         seconds = max(work_seconds(pod, wording.cluster) for pod in pods)
         work = f"{format_roughly(seconds)} of work" if seconds else "the work so far"
         failed = format_count(len(pods), "failed pod")
         yield Row(Label.HARM, f"{workload} loses {work}, and counts {failed}")
-    elif price is Price.DOWNTIME:
+    elif price is MovePrice.DOWNTIME:
         yield Dip(workload, before=1, lowest=0).row
     elif any(pod.ready for pod in pods):
         yield Dip(workload, before=ready, lowest=ready - 1, has_more=True).row
-    elif price is Price.RESTART:
+    elif price is MovePrice.RESTART:
         yield Row(Label.HARM, f"restarts {wording.pods(pod.key for pod in pods)}")
 
 
@@ -247,7 +249,7 @@ class HoldPods(Edit):
     cost: ClassVar[Cost] = Cost.REPAIRED
     pods: tuple[str, ...]
     """The pods to suspend, as "namespace/name"."""
-    gates: bool = True
+    suggests_gate: bool = True
     """Whether the message also suggests a scheduling gate, which not every scheduler supports."""
     running: tuple[str, ...] = ()
     """The keys in `pods` whose pods already have a node, and so must be stopped."""
@@ -255,14 +257,14 @@ class HoldPods(Edit):
     """When the hold may end, as a clause that follows "until"."""
 
     @property
-    def ask(self) -> str:
+    def approver(self) -> str:
         return f"the owner of {join_names(self.pods)}"
 
     @property
     def message(self) -> str:
         """The instruction. A gate cannot be added to an existing pod, so it says "recreate"."""
         them = inflect(len(self.pods), "it", "them")
-        gate = f", or recreate {them} with a scheduling gate" if self.gates else ""
+        gate = f", or recreate {them} with a scheduling gate" if self.suggests_gate else ""
         return f"suspend {join_names(self.pods)} until {self.until}{gate}"
 
     def describe(self, wording: Wording) -> str:
@@ -459,10 +461,12 @@ class _Hold(Record):
         snapshot = self.cluster.snapshot
         source = managed_by(pod, snapshot)
         file = f"saved-{pod.namespace}.{pod.name}.json"
-        if not recreatable(ObjectIdentity.of(pod), pod, snapshot) or (source and source.reverts):
+        if not find_recreatable(ObjectIdentity.of(pod), pod, snapshot) or (
+            source and source.reverts
+        ):
             return _Instructions()
         save = kubectl("get", "pod", pod.name, "-n", pod.namespace, "-o", "json")
-        steps = still_waits(pod), f"{save} > {shlex.quote(file)}", delete_command([pod.key])
+        steps = still_waits_command(pod), f"{save} > {shlex.quote(file)}", delete_command([pod.key])
         note = Row(Label.NOTE, f"afterwards, create it again from {file}")
         return _Instructions(join_commands(steps), (note,)) if "/" not in file else _Instructions()
 
@@ -484,12 +488,12 @@ class HoldNewPods(KeyedEdit):
     code: ClassVar[str] = "hold-new-pods"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.STOP_OTHER
     cost: ClassVar[Cost] = Cost.REPAIRED
-    like: Owner
+    workload: Owner
     """The workload that must not create pods."""
 
     def rows(self, wording: Wording) -> Iterator[Row]:
         yield Row(Label.ASK, "its owner, not to restart, change or scale it meanwhile")
 
     def message_in(self, namespace: str) -> str:
-        name = relative_name(f"{self.like.namespace}/{self.like.name}", namespace)
-        return f"create no new pods of {self.like.kind} {name} until the rollout is done"
+        name = relative_name(f"{self.workload.namespace}/{self.workload.name}", namespace)
+        return f"create no new pods of {self.workload.kind} {name} until the rollout is done"

@@ -22,7 +22,7 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names, join_names, noun_and_names
 from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.api.label_syntax import is_label
+from kschedx.model.api.label_syntax import is_valid_label
 from kschedx.model.api.node import Node, Taint
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import PODS, format_exact
@@ -58,7 +58,7 @@ def round_max_pods(pods: int) -> int:
 class NodeEdit(Edit):
     """Base class of the edits of one node."""
 
-    ask: ClassVar[str] = NODE_OWNER
+    approver: ClassVar[str] = NODE_OWNER
     cost: ClassVar[Cost] = Cost.NODE_CHANGED
     node: str
 
@@ -86,14 +86,14 @@ class Uncordon(NodeEdit):
     code: ClassVar[str] = "uncordon"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.UNCORDON
     cost: ClassVar[Cost] = Cost.REPAIRED
-    is_ask_obvious: ClassVar[bool] = True
+    is_approver_obvious: ClassVar[bool] = True
     proviso: ClassVar[str] = "if the cordon is no longer needed"
 
     @property
     def message(self) -> str:
         return f"uncordon {self.node}"
 
-    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
         return f"uncordon {join_few_names([edit.node for edit in (self, *others)])}"
 
     def rows(self, wording: Wording) -> Iterator[Row]:
@@ -120,7 +120,7 @@ class RemoveTaint(NodeEdit):
     def message(self) -> str:
         return f"remove taint {self.taint} from {self.node}"
 
-    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
         if any(other.node != self.node for other in others):
             return ""
         taints = noun_and_names("taint", [str(edit.taint) for edit in (self, *others)])
@@ -149,7 +149,7 @@ class LabelNode(NodeEdit):
     def message(self) -> str:
         return f"label {self.node} {self.key}={self.value}"
 
-    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
         is_one_label = all((other.key, other.value) == (self.key, self.value) for other in others)
         if others and is_one_label:
             nodes = join_names([edit.node for edit in (self, *others)])
@@ -160,7 +160,7 @@ class LabelNode(NodeEdit):
         return f"label {self.node} with {labels}"
 
     def rows(self, wording: Wording) -> Iterator[Row]:
-        yield Row(Label.ASK, f"{self.ask}, whether such pods may run there")
+        yield Row(Label.ASK, f"{self.approver}, whether such pods may run there")
 
     def apply_to_node(self, node: Node) -> Node:
         return node.with_label(self.key, self.value)
@@ -177,10 +177,10 @@ class RaiseMaxPods(NodeEdit):
     before: int
     after: int
 
-    def for_more(self, pods: int) -> Self:
+    def for_more_pods(self, pods: int) -> Self:
         return replace(self, after=round_max_pods(self.after + pods))
 
-    def milder(self) -> list[Self]:
+    def milder_versions(self) -> list[Self]:
         counts = range(round_max_pods(self.before + 1), self.after, _MAX_PODS_STEP)
         return [replace(self, after=count) for count in counts]
 
@@ -200,7 +200,7 @@ class RaiseMaxPods(NodeEdit):
             f"{KUBELET} of {self.node}", {"maxPods": self.before}, {"maxPods": self.after}
         )
         yield Row(Label.NOTE, _WHERE_MAX_PODS_IS)
-        yield Row(Label.IN_GIT, "", (diff.place, *diff.lines))
+        yield Row(Label.IN_GIT, "", (diff.heading, *diff.lines))
 
     def apply_to_node(self, node: Node) -> Node:
         return node.with_capacity(PODS, format_exact(PODS, self.after))
@@ -216,7 +216,7 @@ class LabelNodes(Edit):
 
     code: ClassVar[str] = "label-nodes"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.OPEN_NODE
-    ask: ClassVar[str] = NODE_OWNER
+    approver: ClassVar[str] = NODE_OWNER
     cost: ClassVar[Cost] = Cost.NODE_CHANGED
     key: str
     values: tuple[tuple[str, str], ...]
@@ -273,4 +273,4 @@ def can_set_label(key: str, value: str, cluster: ClusterView) -> bool:
         # The node with this value may be gone. Any node with the key shows how the key is used.
         example = nodes[0]
     is_per_node = example is not None and is_per_node_label(key, example, cluster.snapshot)
-    return is_label(key, value) and not is_per_node
+    return is_valid_label(key, value) and not is_per_node

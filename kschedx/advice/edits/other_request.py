@@ -33,37 +33,40 @@ class LowerOtherRequest(Edit):
     """The neighbour."""
     pod: str
     """One of the neighbour's pods, as "namespace/name"."""
-    cut: LowerRequest
+    request_edit: LowerRequest
     """The edit that lowers the neighbour's request."""
     strategy: SetStrategy | None = None
     """The edit that lets the neighbour roll out without room for an extra pod; None if unneeded."""
 
     @property
-    def parts(self) -> Edits:
+    def neighbour_edits(self) -> Edits:
         """The edits to apply to the neighbour."""
-        return (self.cut, self.strategy) if self.strategy else (self.cut,)
+        return (self.request_edit, self.strategy) if self.strategy else (self.request_edit,)
 
-    def pod_in(self, snapshot: Snapshot) -> Pod:
+    def neighbour_pod(self, snapshot: Snapshot) -> Pod:
         return snapshot.all(Pod)[self.pod]
 
     def for_neighbour(self, snapshot: Snapshot) -> tuple[Edit, Pod]:
-        return self.cut, self.pod_in(snapshot)
+        return self.request_edit, self.neighbour_pod(snapshot)
 
-    def milder(self) -> list[Self]:
-        return [replace(self, cut=milder_cut) for milder_cut in self.cut.milder()]
+    def milder_versions(self) -> list[Self]:
+        return [
+            replace(self, request_edit=milder_cut)
+            for milder_cut in self.request_edit.milder_versions()
+        ]
 
     @property
-    def ask(self) -> str:
+    def approver(self) -> str:
         return f"the owner of {self.owner}"
 
     @property
     def message(self) -> str:
-        return f"in {self.owner}, {' and '.join(edit.message for edit in self.parts)}"
+        return f"in {self.owner}, {' and '.join(edit.message for edit in self.neighbour_edits)}"
 
     def describe(self, wording: Wording) -> str:
         name = name_owner(self.owner, wording.namespace)
-        pod = self.pod_in(wording.cluster.snapshot)
-        clause = self.cut.describe(replace(wording, pod=pod, source=name))
+        pod = self.neighbour_pod(wording.cluster.snapshot)
+        clause = self.request_edit.describe(replace(wording, pod=pod, source=name))
         if len(pod.spec.containers) > 1 or pod.spec.init_containers:
             # For such a pod, the clause names the container instead of the workload.
             clause += f" in {name}"
@@ -73,13 +76,13 @@ class LowerOtherRequest(Edit):
         yield Row(Label.ASK, f"the owner of {name_owner(self.owner, wording.namespace)}")
 
     def other_workloads(self, snapshot: Snapshot) -> Sequence[Workload]:
-        neighbour = template_owner(self.pod_in(snapshot), snapshot)
+        neighbour = template_owner(self.neighbour_pod(snapshot), snapshot)
         assert neighbour is not None
-        return [apply_to_workload(self.parts, neighbour)]
+        return [apply_to_workload(self.neighbour_edits, neighbour)]
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        neighbour_pod = self.pod_in(cluster.snapshot)
-        step = self.cut.step(neighbour_pod, cluster)
+        neighbour_pod = self.neighbour_pod(cluster.snapshot)
+        step = self.request_edit.step(neighbour_pod, cluster)
         if self.strategy and step.target:
             patch = *step.patch, *self.strategy.step(neighbour_pod, cluster).patch
             return self.patch_step(step.target, patch)

@@ -32,7 +32,12 @@ from kschedx.model.api.pod import (
 from kschedx.model.api.workloads.workload import TEMPLATE_HASH_LABEL, Workload
 from kschedx.model.cluster.names import topology_word
 from kschedx.model.cluster.ownership import is_one_per_node, pods_of, template_owner
-from kschedx.model.cluster.placement import HOSTNAME, RequiredNodeAffinity, is_hard, tolerates
+from kschedx.model.cluster.placement import (
+    HOSTNAME,
+    RequiredNodeAffinity,
+    is_hard_spread,
+    tolerates,
+)
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.taints import GPU, SPOT, TaintPurpose, purpose_of
@@ -52,7 +57,7 @@ def needs_devices(pod: PodView) -> bool:
     return bool(pod.pod.spec.resource_claims) or any("/" in name for name in pod.spec_requests)
 
 
-def has_other_nodes(key: str, pod: Pod, cluster: ClusterView) -> bool:
+def accepts_node_without_taint(key: str, pod: Pod, cluster: ClusterView) -> bool:
     """Return whether the pod's selector and node affinity accept a node without the taint `key`."""
     wanted = RequiredNodeAffinity.of(pod)
     return any(
@@ -66,7 +71,7 @@ class AddToleration(PodEdit):
 
     code: ClassVar[str] = "add-toleration"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.ADD_TOLERATION
-    ask: ClassVar[str] = NODE_OWNER
+    approver: ClassVar[str] = NODE_OWNER
     question: ClassVar[str] = "whether the pod may use them"
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
     taint: Taint
@@ -75,7 +80,7 @@ class AddToleration(PodEdit):
     def message(self) -> str:
         return f"tolerate {self.taint}"
 
-    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
         if not others and (purpose := self._purpose):
             return f"let {wording.workload} run on {purpose.kind} nodes, with a toleration"
         taints = noun_and_names("taint", [str(edit.taint) for edit in (self, *others)])
@@ -94,7 +99,7 @@ class AddToleration(PodEdit):
             return self.proviso
         pod = wording.pod
         cluster = wording.cluster
-        has_choice = has_other_nodes(self.taint.key, pod, cluster)
+        has_choice = accepts_node_without_taint(self.taint.key, pod, cluster)
         return self.proviso if has_choice and not needs_devices(cluster.view(pod)) else ""
 
     def rows(self, wording: Wording) -> Iterator[Row]:
@@ -170,7 +175,7 @@ class DropNodeSelector(PodEdit):
     def message(self) -> str:
         return f"remove {self.key}={self.value} from the nodeSelector"
 
-    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
         labels = join_names([f"{edit.key}={edit.value}" for edit in (self, *others)])
         return f"remove {labels} from the nodeSelector of {wording.workload}"
 
@@ -236,7 +241,7 @@ class DropNodeAffinity(AffinityEdit):
 
     code: ClassVar[str] = "drop-node-affinity"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.RELAX_RULE
-    gives_up: ClassVar[bool] = True
+    removes_placement_rule: ClassVar[bool] = True
     rule: ClassVar[tuple[str, ...]] = (NODE_AFFINITY,)
     proviso: ClassVar[str] = "if it may run on other nodes"
     required: str
@@ -255,7 +260,7 @@ class DropNodeAffinity(AffinityEdit):
         return _describe_lost_host_data(pod)
 
     def loosen(self, affinity: Affinity) -> Affinity:
-        return affinity.without_required_nodes()
+        return affinity.without_required_node_affinity()
 
 
 def _describe_lost_host_data(pod: Pod) -> Iterator[str]:
@@ -300,7 +305,7 @@ class DropPodAffinity(AffinityEdit):
 
     code: ClassVar[str] = "drop-pod-affinity"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.RELAX_RULE
-    gives_up: ClassVar[bool] = True
+    removes_placement_rule: ClassVar[bool] = True
     topology_key: str
     selector: str
     """The rule's label selector, as text for the user."""
@@ -332,7 +337,7 @@ class DropPodAffinity(AffinityEdit):
         return f"it may no longer share a {domain} with those pods"
 
     def loosen(self, affinity: Affinity) -> Affinity:
-        return affinity.without_required_pods(self.topology_key, anti=self.anti)
+        return affinity.without_required_pod_terms(self.topology_key, anti=self.anti)
 
 
 class WidenPodAffinity(AffinityEdit):
@@ -342,7 +347,7 @@ class WidenPodAffinity(AffinityEdit):
     usual_kind: ClassVar[RemedyKind] = RemedyKind.RELAX_RULE
     needs_diff: ClassVar[bool] = True
     topology_key: str
-    wider: str
+    wider_key: str
     """The topology key that replaces `topology_key`."""
     selector: str
     """The rule's label selector, as text for the user."""
@@ -355,18 +360,18 @@ class WidenPodAffinity(AffinityEdit):
     def message(self) -> str:
         return (
             f"widen the required affinity to pods matching {self.selector} from "
-            f"{self.topology_key} to {self.wider}"
+            f"{self.topology_key} to {self.wider_key}"
         )
 
     def describe(self, wording: Wording) -> str:
-        wider = topology_word(self.wider)
+        wider = topology_word(self.wider_key)
         before = topology_word(self.topology_key)
         return (
             f"require only the same {wider} as the pods with {self.selector}, not the same {before}"
         )
 
     def loosen(self, affinity: Affinity) -> Affinity:
-        return affinity.with_wider_topology(self.topology_key, self.wider)
+        return affinity.with_wider_topology(self.topology_key, self.wider_key)
 
 
 class KeepOnOneNode(PodEdit):
@@ -426,7 +431,7 @@ class SpreadEdit(PodEdit):
         raise NotImplementedError
 
     def _concerns(self, constraint: TopologySpreadConstraint) -> bool:
-        return constraint.topology_key == self.topology_key and is_hard(constraint)
+        return constraint.topology_key == self.topology_key and is_hard_spread(constraint)
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         constraints = tuple(
@@ -446,9 +451,9 @@ class HonorTaints(SpreadEdit):
     needs_diff: ClassVar[bool] = True
 
     @classmethod
-    def for_all(cls, spec: PodSpec) -> tuple[Self, ...]:
+    def for_each_topology_key(cls, spec: PodSpec) -> tuple[Self, ...]:
         """Return an edit for each topology key whose required spread still counts tainted nodes."""
-        rules = filter(is_hard, spec.topology_spread_constraints)
+        rules = filter(is_hard_spread, spec.topology_spread_constraints)
         keys = (rule.topology_key for rule in rules if rule.node_taints_policy != "Honor")
         return tuple(map(cls, dict.fromkeys(keys)))
 
@@ -492,16 +497,16 @@ class CountOwnRevision(SpreadEdit):
     needs_diff: ClassVar[bool] = True
     label: str = TEMPLATE_HASH_LABEL
     """The pod label that identifies a revision, such as "pod-template-hash"."""
-    apart: bool = False
+    in_anti_affinity: bool = False
     """Whether the edit changes the required anti-affinity, and not the spread constraints."""
 
     @property
     def message(self) -> str:
-        where = "required anti-affinity by" if self.apart else "spread over"
+        where = "required anti-affinity by" if self.in_anti_affinity else "spread over"
         return f"set matchLabelKeys: [{self.label}] in the {where} {self.topology_key}"
 
     def describe(self, wording: Wording) -> str:
-        rule = "anti-affinity" if self.apart else "spread rule"
+        rule = "anti-affinity" if self.in_anti_affinity else "spread rule"
         return f"let the {rule} count only the pods of the same revision (matchLabelKeys)"
 
     def apply_to_constraint(self, constraint: TopologySpreadConstraint) -> TopologySpreadConstraint:
@@ -514,7 +519,7 @@ class CountOwnRevision(SpreadEdit):
         return tuple(dict.fromkeys([*constraint.match_label_keys, self.label]))
 
     def apply_to_pod(self, pod: Pod) -> Pod:
-        if not self.apart:
+        if not self.in_anti_affinity:
             return SpreadEdit.apply_to_pod(self, pod)
         affinity = pod.spec.affinity
         anti_affinity = affinity.pod_anti_affinity if affinity is not None else None

@@ -23,11 +23,11 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, join_names
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.quantity import format_exact, scheduler_amount, show
+from kschedx.model.api.quantity import format_exact, scheduler_amount, show_amount
 from kschedx.model.api.volcano import GROUP_ANNOTATION, PodGroup, Queue
 from kschedx.model.cluster.names import relative_name
-from kschedx.model.cluster.pod_groups import JOB
-from kschedx.model.cluster.printed_commands import merge_patch
+from kschedx.model.cluster.pod_groups import VOLCANO_JOB_KIND
+from kschedx.model.cluster.printed_commands import merge_patch_command
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.round_amounts import round_up
 from kschedx.model.cluster.views import ClusterView
@@ -39,7 +39,7 @@ class QueueEdit(Edit):
     """Base class of the edits of one Volcano queue."""
 
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
-    ask: ClassVar[str] = "whoever runs the queues"
+    approver: ClassVar[str] = "whoever runs the queues"
 
     queue: str
 
@@ -54,7 +54,7 @@ class QueueEdit(Edit):
         return cluster.with_objects([self.apply_to_queue(cluster.snapshot.all(Queue)[self.queue])])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        command = merge_patch("queue.scheduling.volcano.sh", self.queue, "", self.spec())
+        command = merge_patch_command("queue.scheduling.volcano.sh", self.queue, "", self.spec())
         target = ObjectIdentity("Queue", "", self.queue)
         return Step(self.code, self.message, target, command=command)
 
@@ -70,7 +70,7 @@ class RaiseQueueAmount(QueueEdit, AmountEdit):
     before: int
     after: int
 
-    def for_more(self, pods: int) -> Self:
+    def for_more_pods(self, pods: int) -> Self:
         # `after` is enough for at least one pod, so that much again is enough for each further pod.
         return replace(self, after=round_up(self.resource, self.after * (pods + 1)))
 
@@ -80,8 +80,10 @@ class RaiseQueueAmount(QueueEdit, AmountEdit):
         after = format_exact(self.resource, self.after)
         return f"raise {self.phrase.format(self.queue)}: {self.resource} from {before} to {after}"
 
-    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
-        amounts = [f"{show(edit.resource, edit.after)} {edit.resource}" for edit in (self, *others)]
+    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
+        amounts = [
+            f"{show_amount(edit.resource, edit.after)} {edit.resource}" for edit in (self, *others)
+        ]
         return f"raise {self.phrase.format(self.queue)} to {join_names(amounts)}"
 
     def spec(self) -> Mapping[str, Any]:
@@ -170,10 +172,14 @@ class GroupEdit(KeyedEdit):
         group = self._group(cluster)
         owner = group.metadata.controller
         if owner is None:
-            command = merge_patch(_POD_GROUP_RESOURCE, group.name, group.namespace, group_spec)
+            command = merge_patch_command(
+                _POD_GROUP_RESOURCE, group.name, group.namespace, group_spec
+            )
             return Step(self.code, self.message, command=command)
-        if owner.kind == JOB and job_spec is not None:
-            command = merge_patch("job.batch.volcano.sh", owner.name, group.namespace, job_spec)
+        if owner.kind == VOLCANO_JOB_KIND and job_spec is not None:
+            command = merge_patch_command(
+                "job.batch.volcano.sh", owner.name, group.namespace, job_spec
+            )
             return Step(self.code, self.message, command=command)
         target = ObjectIdentity(owner.kind, group.namespace, owner.name)
         return Step(self.code, self.message, target)
@@ -248,16 +254,21 @@ class RaiseGroupPriority(GroupEdit):
     usual_kind: ClassVar[RemedyKind] = RemedyKind.PRIORITY
     priority: int
     priority_class: str
-    lower: tuple[tuple[int, str], ...] = ()
+    milder_classes: tuple[tuple[int, str], ...] = ()
     """The PriorityClasses between the group's current class and the new one.
 
     They are given as (value, name) in ascending order, and are the edit's milder alternatives.
     """
 
-    def milder(self) -> list[Self]:
+    def milder_versions(self) -> list[Self]:
         return [
-            replace(self, priority=value, priority_class=name, lower=self.lower[:index])
-            for index, (value, name) in enumerate(self.lower)
+            replace(
+                self,
+                priority=value,
+                priority_class=name,
+                milder_classes=self.milder_classes[:index],
+            )
+            for index, (value, name) in enumerate(self.milder_classes)
         ]
 
     def message_in(self, namespace: str) -> str:
@@ -285,7 +296,7 @@ class SuspendJob(GroupEdit):
     """The Volcano Job that owns the group, as "namespace/name"."""
 
     @property
-    def ask(self) -> str:
+    def approver(self) -> str:
         return f"the owner of Volcano Job {self.job}"
 
     def message_in(self, namespace: str) -> str:

@@ -26,8 +26,8 @@ from kschedx.model.api.quantity import (
     EPHEMERAL_STORAGE,
     MEMORY,
     format_exact,
-    full_amount,
     scheduler_amount,
+    unbounded_amount,
 )
 from kschedx.model.api.vertical_autoscaler import VerticalPodAutoscaler
 from kschedx.model.api.workloads.workload import Workload
@@ -56,7 +56,7 @@ def kind_of_cut(resource: str, share: float) -> RemedyKind:
 
 
 @lru_cache(maxsize=64)
-def lower_requests(resource: str, before: int) -> tuple[int, ...]:
+def lower_request_amounts(resource: str, before: int) -> tuple[int, ...]:
     """Return the amounts that a fix may propose instead of the request `before`, highest first.
 
     They are round amounts, and half of the request, because less than half counts as harmful.
@@ -89,8 +89,8 @@ class LowerAmount(Edit):
         """The share of the amount that the edit takes away, from 0 to 1."""
         return 1 - self.after / self.before
 
-    def milder(self) -> list[Self]:
-        amounts = lower_requests(self.resource, self.before)
+    def milder_versions(self) -> list[Self]:
+        amounts = lower_request_amounts(self.resource, self.before)
         return [replace(self, after=amount) for amount in amounts if amount > self.after]
 
     @property
@@ -99,7 +99,7 @@ class LowerAmount(Edit):
         return format_exact(self.resource, self.after)
 
     @property
-    def change(self) -> str:
+    def from_to_text(self) -> str:
         """Both amounts in words, such as "from 2 to 1500m"."""
         return f"from {format_exact(self.resource, self.before)} to {self.quantity}"
 
@@ -119,7 +119,7 @@ class LowerRequest(LowerAmount, PodEdit):
     container: str
     corrects_unit: bool = False
     """Whether the edit only corrects a probable typo in the unit, and so takes nothing away."""
-    as_in: str = ""
+    precedent: str = ""
     """Evidence that the lower amount is enough; empty if there is none.
 
     It completes "that is as much as ...", such as "its running pods request".
@@ -144,20 +144,20 @@ class LowerRequest(LowerAmount, PodEdit):
 
     @property
     def takes_nothing_away(self) -> bool:
-        """Whether the higher amount is a typo or a default, or is unneeded as `as_in` shows."""
-        return bool(self.corrects_unit or self.as_in or self.replaces_default)
+        """Whether the higher amount is a typo or a default, or is unneeded as `precedent` shows."""
+        return bool(self.corrects_unit or self.precedent or self.replaces_default)
 
     @property
-    def corrects(self) -> bool:
+    def corrects_misspelling(self) -> bool:
         return self.corrects_unit
 
-    def milder(self) -> list[Self]:
-        return [] if self.corrects_unit or self.as_in else super().milder()
+    def milder_versions(self) -> list[Self]:
+        return [] if self.corrects_unit or self.precedent else super().milder_versions()
 
-    def for_more(self, pods: int) -> Self:
+    def for_more_pods(self, pods: int) -> Self:
         """Return the deepest cut that does no harm, which leaves the most room for more pods."""
-        amounts = lower_requests(self.resource, self.before)
-        if self.corrects_unit or self.as_in:
+        amounts = lower_request_amounts(self.resource, self.before)
+        if self.corrects_unit or self.precedent:
             return self  # the right amount is known
         harmless = (
             amount for amount in amounts if amount * 2 >= self.before or self.replaces_default
@@ -166,13 +166,13 @@ class LowerRequest(LowerAmount, PodEdit):
 
     @property
     def message(self) -> str:
-        return f"lower container {self.container}'s {self.resource} request {self.change}"
+        return f"lower container {self.container}'s {self.resource} request {self.from_to_text}"
 
     def describe(self, wording: Wording) -> str:
         target = self._name_target(wording)
         fields = self._fields(wording)
         if self.corrects_unit:
-            return f"correct the {self.resource} {fields} of {target} {self.change}"
+            return f"correct the {self.resource} {fields} of {target} {self.from_to_text}"
         before, after = wording.amounts(self.resource, self.before, self.after)
         if self.replaces_default:
             return f"give {target} a {self.resource} request of its own, of up to {after}"
@@ -180,7 +180,7 @@ class LowerRequest(LowerAmount, PodEdit):
             return f"give {target} a {self.resource} {fields} of {after} instead of {before}"
         return f"lower the {self.resource} {fields} of {target} from {before} to {after}"
 
-    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
         cuts = self, *others
         amounts = (wording.amounts(cut.resource, cut.before, cut.after)[1] for cut in cuts)
         targets = [f"{amount} {cut.resource}" for cut, amount in zip(cuts, amounts, strict=True)]
@@ -206,8 +206,8 @@ class LowerRequest(LowerAmount, PodEdit):
         would_lower_limit = replace(self, keeps_limit=False).lowers_limit(wording)
         if lowers_limit != would_lower_limit:
             yield Row(Label.NOTE, "for the QoS class Guaranteed, lower the equal limit too")
-        if self.as_in:
-            yield Row(Label.NOTE, f"that is as much as {self.as_in}", is_detail=True)
+        if self.precedent:
+            yield Row(Label.NOTE, f"that is as much as {self.precedent}", is_detail=True)
 
     def _name_target(self, wording: Wording) -> str:
         """Name the container for the user, or the workload if the pod has only one container."""
@@ -258,7 +258,7 @@ class LowerRequest(LowerAmount, PodEdit):
 
         before = scheduler_amount(self.resource, container.resources.requests.get(self.resource, 0))
         after = self.after
-        if self.as_in and stored is not None:
+        if self.precedent and stored is not None:
             # The evidence does not carry over, so the other workload gets its own earlier request.
             after = request_of(stored.template.spec, container.name, self.resource)
         if not 0 < after < before:
@@ -298,7 +298,7 @@ class LowerRequest(LowerAmount, PodEdit):
         return ""
 
 
-def largest_request(
+def mildest_fitting_cut(
     pod: Pod,
     container: Container,
     resource: str,
@@ -323,7 +323,7 @@ def largest_request(
 
     if before <= 0 or not fits(0):
         return None
-    amounts = lower_requests(resource, before)
+    amounts = lower_request_amounts(resource, before)
     # Usually the request must drop by exactly the excess. If two calls of `fits` confirm that,
     # the binary search only has to compare numbers.
     estimate = before - excess(pod)
@@ -357,7 +357,7 @@ class CapRequest(LowerAmount):
 
     def describe(self, wording: Wording) -> str:
         _, after = wording.amounts(self.resource, self.before, self.after)
-        vpa = self.stored_in(wording.cluster)
+        vpa = self.find_autoscaler(wording.cluster)
         min_allowed = vpa.policy_for(self.container).min_allowed.get(self.resource, 0) if vpa else 0
         fields = (
             "minAllowed and maxAllowed"
@@ -377,7 +377,7 @@ class CapRequest(LowerAmount):
 
     def rows(self, wording: Wording) -> Iterator[Row]:
         yield from super().rows(wording)
-        if self.stored_in(wording.cluster) is None:
+        if self.find_autoscaler(wording.cluster) is None:
             owner = f"{VerticalPodAutoscaler.kind_name} {self.autoscaler}"
             path = f"spec.resourcePolicy.containerPolicies[{self.container}].maxAllowed"
             yield diff_of(owner, {}, {self.resource: self.quantity}, path).row
@@ -387,13 +387,13 @@ class CapRequest(LowerAmount):
         return lower.apply(pod, self.apply_to_cluster(cluster))
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
-        vpa = self.stored_in(cluster)
+        vpa = self.find_autoscaler(cluster)
         return cluster.with_objects([self._with_cap(vpa)]) if vpa else cluster
 
     def can_be_made_in(self, cluster: ClusterView) -> bool:
-        return self.stored_in(cluster) is not None
+        return self.find_autoscaler(cluster) is not None
 
-    def stored_in(self, cluster: ClusterView) -> VerticalPodAutoscaler | None:
+    def find_autoscaler(self, cluster: ClusterView) -> VerticalPodAutoscaler | None:
         """Return the VerticalPodAutoscaler; None if the snapshot does not have it."""
         return cluster.snapshot.get(VerticalPodAutoscaler, f"{self.namespace}/{self.autoscaler}")
 
@@ -402,7 +402,7 @@ class CapRequest(LowerAmount):
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         target = ObjectIdentity(VerticalPodAutoscaler.kind_name, pod.namespace, self.autoscaler)
-        if (vpa := self.stored_in(cluster)) is None:
+        if (vpa := self.find_autoscaler(cluster)) is None:
             # Its other container policies are unknown, and a patch might drop them.
             return Step(self.code, self.message, target)
         step = self.patch_step(target, json_patch(vpa, self._with_cap(vpa)))
@@ -432,7 +432,7 @@ class LowerPodRequest(LowerAmount, PodEdit):
         overhead = scheduler_amount(resource, pod.spec.overhead.get(resource, 0))
         without_pod_level = cluster.view(pod.with_spec(resources=None))
         containers_total = without_pod_level.spec_requests.get(resource, 0) - overhead
-        amounts = lower_requests(resource, before)
+        amounts = lower_request_amounts(resource, before)
         highest_fitting = next((amount for amount in amounts if amount <= free - overhead), 0)
         edit = cls(resource, before, max(highest_fitting, containers_total))
         if not max(containers_total, 1) <= edit.after < before:
@@ -442,7 +442,7 @@ class LowerPodRequest(LowerAmount, PodEdit):
 
     @property
     def message(self) -> str:
-        return f"lower the {self.resource} request in spec.resources {self.change}"
+        return f"lower the {self.resource} request in spec.resources {self.from_to_text}"
 
     def describe(self, wording: Wording) -> str:
         before, after = wording.amounts(self.resource, self.before, self.after)
@@ -478,7 +478,7 @@ class LowerOverhead(LowerAmount):
     """
 
     code: ClassVar[str] = "lower-overhead"
-    gives_up: ClassVar[bool] = True
+    removes_placement_rule: ClassVar[bool] = True
     runtime_class: str
 
     @classmethod
@@ -497,7 +497,7 @@ class LowerOverhead(LowerAmount):
     def message(self) -> str:
         return (
             f"lower the {self.resource} overhead of RuntimeClass {self.runtime_class} "
-            f"{self.change}, then recreate the pod"
+            f"{self.from_to_text}, then recreate the pod"
         )
 
     def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
@@ -543,5 +543,5 @@ def request_of(spec: PodSpec, container: str, resource: str) -> int:
         if candidate.name == container:
             # The API server copies a limit into a request that is left out.
             stated = candidate.resources.limits | candidate.resources.requests
-            return full_amount(resource, stated.get(resource, 0))
+            return unbounded_amount(resource, stated.get(resource, 0))
     return 0

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, ClassVar, Final, Self
 
 from kschedx.advice.edits.corrections import CorrectValue
-from kschedx.advice.edits.edit import Cost, Edit, Step, W, Wording
+from kschedx.advice.edits.edit import Cost, Edit, Step, Wording, WorkloadT
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.workloads import ScaleDown
 from kschedx.advice.kubectl.diffs import diff_of, source_row
@@ -40,9 +40,11 @@ from kschedx.model.snapshot.snapshot import Snapshot, with_annotation
 # The edit that takes back the last change of a workload.
 
 _MAX_DIFF_LINES: Final = 8
-REVISION: Final = "REVISION"
+REVISION_PLACEHOLDER: Final = "REVISION"
 """The placeholder for the number of a Helm release's revision."""
-_HOW_TO_CHOOSE_REVISION: Final = f"{REVISION}: the number of the last revision that has worked"
+_HOW_TO_CHOOSE_REVISION: Final = (
+    f"{REVISION_PLACEHOLDER}: the number of the last revision that has worked"
+)
 
 
 class UndoRollout(Edit):
@@ -142,7 +144,7 @@ class UndoRollout(Edit):
     def rows(self, wording: Wording) -> Iterator[Row]:
         return iter(self.git_rows)
 
-    def apply_to_workload(self, workload: W) -> W:
+    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
         for key, value in self.annotations.items():
             workload = with_annotation(workload, key, value)
         return workload.with_template(self.template)
@@ -174,7 +176,7 @@ def _with_helm_commands(step: Step, workload: Workload) -> Step:
     namespace = annotations.get(RELEASE_NAMESPACE, workload.namespace)
     return replace(
         step,
-        command=helm("rollback", release, REVISION, "-n", namespace),
+        command=helm("rollback", release, REVISION_PLACEHOLDER, "-n", namespace),
         confirm=helm("history", release, "-n", namespace),
         look_for=_HOW_TO_CHOOSE_REVISION,
     )
@@ -186,7 +188,7 @@ def _diff_rows(name: str, now: PodTemplate, before: PodTemplate) -> Iterator[Row
         diff = diff_of(name, as_document(now.spec), as_document(before.spec), "spec.template.spec")
         lines = diff.lines[:_MAX_DIFF_LINES]
         ellipsis = ("  ...",) if lines != diff.lines else ()
-        yield Row(Label.IN_GIT, "", (diff.place, *lines, *ellipsis))
+        yield Row(Label.IN_GIT, "", (diff.heading, *lines, *ellipsis))
 
 
 # Edits that take back the change of another workload, which is to blame for a problem.
@@ -199,7 +201,7 @@ class ScaleBack(ScaleDown):
     """Whether the workload had this many replicas before."""
 
     def describe(self, wording: Wording) -> str:
-        if not self.is_earlier_count or self.as_lower_maximum(wording):
+        if not self.is_earlier_count or self.describe_as_scaler_change(wording):
             return super().describe(wording)
         replicas = format_count(self.replicas, "replica")
         return f"scale {self.kind} {wording.name(self.workload)} back to {replicas}"
@@ -234,7 +236,7 @@ class UndoOtherRollout(UndoRollout):
         return RemedyKind.STOP_OTHER
 
     @property
-    def ask(self) -> str:
+    def approver(self) -> str:
         return f"the owner of {self.owner}"
 
     def rows(self, wording: Wording) -> Iterator[Row]:
@@ -244,7 +246,7 @@ class UndoOtherRollout(UndoRollout):
         yield Row(Label.ASK, f"the owner of {name}")
         yield from self.git_rows
 
-    def apply_to_workload(self, workload: W) -> W:
+    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
         """Leave the troubled workload as it is. `other_workloads` has the rollback."""
         return workload
 
@@ -266,7 +268,7 @@ class CorrectChange(Edit):
     code: ClassVar[str] = CorrectValue.code
     usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
     cost: ClassVar[Cost] = Cost.REPAIRED
-    corrects: ClassVar[bool] = True
+    corrects_misspelling: ClassVar[bool] = True
 
     clause: str
     """The edit in words."""
@@ -294,4 +296,4 @@ class TakeBack(CorrectChange):
     code: ClassVar[str] = "take-back"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.ROLLBACK
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
-    corrects: ClassVar[bool] = False
+    corrects_misspelling: ClassVar[bool] = False

@@ -9,7 +9,7 @@ documents the members that the classes override.
 from collections.abc import Iterator, Sequence
 from typing import ClassVar, Final, Self, cast
 
-from kschedx.advice.edits.edit import Cost, Edit, KeyedEdit, Step, W, Wording
+from kschedx.advice.edits.edit import Cost, Edit, KeyedEdit, Step, Wording, WorkloadT
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_all, join_names
@@ -41,7 +41,7 @@ from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.replica_scalers import scaler_behind
 from kschedx.model.snapshot.snapshot import key_of
 
-FOR_NEXT_ROLLOUT: Final = Row(Label.NOTE, "that includes room for the next rollout")
+NEXT_ROLLOUT_NOTE: Final = Row(Label.NOTE, "that includes room for the next rollout")
 
 
 class SetStrategy(Edit):
@@ -74,7 +74,7 @@ class SetStrategy(Edit):
             f"(maxSurge {self.max_surge}, maxUnavailable {self.max_unavailable})"
         )
 
-    def apply_to_workload(self, workload: W) -> W:
+    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
         assert isinstance(workload, Rollable)
         return workload.with_limits(self.max_surge, self.max_unavailable)
 
@@ -112,7 +112,7 @@ class SetPartition(Edit):
             f"first (partition {self.partition})"
         )
 
-    def apply_to_workload(self, workload: W) -> W:
+    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
         assert isinstance(workload, Rollable)
         return workload.with_partition(self.partition)
 
@@ -135,19 +135,19 @@ class WorkloadEdit(Edit):
         return Owner(self.kind, *self.workload.split("/", 1))
 
     @property
-    def ask(self) -> str:
+    def approver(self) -> str:
         return f"the owner of {self.owner}"
 
     @property
-    def arguments(self) -> tuple[str, ...]:
+    def kubectl_arguments(self) -> tuple[str, ...]:
         """The arguments with which kubectl names the workload."""
         return f"{self.kind.lower()}/{self.owner.name}", "-n", self.owner.namespace
 
     @property
     def scale_command(self) -> str:
-        return kubectl("scale", *self.arguments, f"--replicas={self.scales_to}")
+        return kubectl("scale", *self.kubectl_arguments, f"--replicas={self.scales_to}")
 
-    def as_lower_maximum(self, wording: Wording) -> str:
+    def describe_as_scaler_change(self, wording: Wording) -> str:
         """Describe a scale-down as a change of the limits of the workload's autoscaler.
 
         An autoscaler would undo a plain `kubectl scale`. The result is empty if there is no
@@ -195,7 +195,7 @@ class ScaleDown(WorkloadEdit):
         before = self.replicas + len(self.pods)
         after = format_count(self.replicas, "replica")
         scaling = f"scale {self.kind} {wording.name(self.workload)} from {before} to {after}"
-        return self.as_lower_maximum(wording) or scaling
+        return self.describe_as_scaler_change(wording) or scaling
 
     @property
     def drawback(self) -> str:
@@ -224,8 +224,8 @@ class RaiseQuota(KeyedEdit):
 
     code: ClassVar[str] = "raise-quota"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.RAISE_LIMIT
-    ask: ClassVar[str] = "an administrator of the cluster"
-    edits_kind: ClassVar[type[Object] | None] = ResourceQuota
+    approver: ClassVar[str] = "an administrator of the cluster"
+    raised_limit_kind: ClassVar[type[Object] | None] = ResourceQuota
     cost: ClassVar[Cost] = Cost.REPAIRED
     quota: str
     """The ResourceQuota, as "namespace/name"."""
@@ -239,18 +239,18 @@ class RaiseQuota(KeyedEdit):
     for_rollout: int = 0
     """The limit below which the workload's next rollout gets stuck; 0 if it needs no more."""
 
-    def with_room_to_roll(self) -> Self:
+    def with_room_for_rollout(self) -> Self:
         """Return the edit with a limit that is also enough for the workload's next rollout."""
         return replace(self, after=max(self.after, self.for_rollout))
 
     def rows(self, wording: Wording) -> Iterator[Row]:
         yield from super().rows(wording)
         if self.for_rollout == self.after:
-            yield FOR_NEXT_ROLLOUT
+            yield NEXT_ROLLOUT_NOTE
         workload = template_owner(wording.pod, wording.cluster.snapshot)
         scaler = workload and scaler_of(ObjectIdentity.of(workload), wording.cluster.snapshot)
         if workload and scaler and scaler.maximum > workload.replicas:
-            for_maximum = self.for_more(scaler.maximum - workload.replicas)
+            for_maximum = self.for_more_pods(scaler.maximum - workload.replicas)
             yield Row(
                 Label.NOTE,
                 f"the {scaler.maximum} replicas that its autoscaler allows, with their rollout, "
@@ -262,11 +262,11 @@ class RaiseQuota(KeyedEdit):
         """The new limit, as it is written in the quota's spec.hard."""
         return format_exact(counted_resource(self.resource), self.after)
 
-    def milder(self) -> list[Self]:
+    def milder_versions(self) -> list[Self]:
         amounts = round_amounts(counted_resource(self.resource), self.before, self.after)
         return [replace(self, after=amount) for amount in amounts]
 
-    def for_more(self, pods: int) -> Self:
+    def for_more_pods(self, pods: int) -> Self:
         after = self.after + pods * self.per_pod
         return replace(self, after=round_up(counted_resource(self.resource), after))
 
@@ -282,7 +282,7 @@ class RaiseQuota(KeyedEdit):
         quota = wording.name(self.quota)
         return f"raise {self.resource} of ResourceQuota {quota} {self._amounts(wording)}"
 
-    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
         if any(other.quota != self.quota for other in others):
             return ""
         limits = [f"{edit.resource} {edit._amounts(wording)}" for edit in (self, *others)]
@@ -310,7 +310,7 @@ class ReduceReplicas(KeyedEdit, WorkloadEdit):
 
     code: ClassVar[str] = "reduce-replicas"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.FEWER_REPLICAS
-    ask: ClassVar[str] = ""
+    approver: ClassVar[str] = ""
     cost: ClassVar[Cost] = Cost.POD_CHANGED
     before: int
     after: int
@@ -346,7 +346,7 @@ class ReduceReplicas(KeyedEdit, WorkloadEdit):
                 return None
         return cls(workload.kind, key_of(workload), workload.replicas, len(running))
 
-    def milder(self) -> list[Self]:
+    def milder_versions(self) -> list[Self]:
         counts = reversed([*round_amounts(PODS, self.after, self.before)])
         return [replace(self, after=count) for count in counts]
 
@@ -360,7 +360,7 @@ class ReduceReplicas(KeyedEdit, WorkloadEdit):
         return f"scale {self.kind} {name} from {self.before} to {replicas}"
 
     def describe(self, wording: Wording) -> str:
-        return self.as_lower_maximum(wording) or super().describe(wording)
+        return self.describe_as_scaler_change(wording) or super().describe(wording)
 
     @property
     def proviso(self) -> str:
@@ -370,10 +370,10 @@ class ReduceReplicas(KeyedEdit, WorkloadEdit):
     def drawback(self) -> str:
         return f"leaves {inflect(self.after, 'no redundancy', 'less capacity and redundancy')}"
 
-    def apply_to_workload(self, workload: W) -> W:
+    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
         scalable: Workload = workload
         assert isinstance(scalable, Scalable)
-        return cast("W", scalable.with_replicas(self.after))
+        return cast("WorkloadT", scalable.with_replicas(self.after))
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         workload = template_owner(pod, cluster.snapshot)

@@ -15,7 +15,7 @@ from kschedx.model.cluster.ownership import template_owner
 from kschedx.model.cluster.printed_commands import describe_command, kubectl
 from kschedx.model.snapshot.snapshot import Snapshot
 
-EVERYWHERE: Final = "--all-namespaces"
+ALL_NAMESPACES_FLAG: Final = "--all-namespaces"
 
 
 class Check(NamedTuple):
@@ -40,7 +40,7 @@ def get(*arguments: str, look_for: str) -> Check:
     return Check(kubectl("get", *arguments), look_for)
 
 
-def described(item: Object, look_for: str) -> Check:
+def describe_object(item: Object, look_for: str) -> Check:
     """Return the check that shows an object with its events."""
     return Check(describe_command(item), look_for)
 
@@ -74,7 +74,7 @@ def columns(resource: str, *options: str, look_for: str, **paths: str) -> Check:
 
 def warnings(namespace: str, look_for: str) -> Check:
     """Return the check that lists the Warning events of a namespace, or of all if it is empty."""
-    namespace_options = ("-n", namespace) if namespace else (EVERYWHERE,)
+    namespace_options = ("-n", namespace) if namespace else (ALL_NAMESPACES_FLAG,)
     return get("events", *namespace_options, "--field-selector=type=Warning", look_for=look_for)
 
 
@@ -86,7 +86,7 @@ def pod_labels(namespace: str, look_for: str) -> Check:
 def node_pods(node: str, look_for: str) -> Check:
     """Return the check that lists the pods of a node, with their addresses."""
     selector = f"--field-selector=spec.nodeName={node}"
-    return get("pods", EVERYWHERE, selector, "-o", "wide", look_for=look_for)
+    return get("pods", ALL_NAMESPACES_FLAG, selector, "-o", "wide", look_for=look_for)
 
 
 def node_state(node: str, look_for: str = "its other conditions, and its events") -> Check:
@@ -97,7 +97,12 @@ def node_state(node: str, look_for: str = "its other conditions, and its events"
 def node_history(node: str) -> Check:
     """Return the check that lists the events of a node, which may be gone."""
     selector = f"--field-selector=involvedObject.kind=Node,involvedObject.name={node}"
-    return get("events", EVERYWHERE, selector, look_for="who removed it. Events last about an hour")
+    return get(
+        "events",
+        ALL_NAMESPACES_FLAG,
+        selector,
+        look_for="who removed it. Events last about an hour",
+    )
 
 
 def node_labels(look_for: str) -> Check:

@@ -45,14 +45,14 @@ class Diff(Record):
     """The lines. Each begins with "+" (add), "-" (remove) or a space (context)."""
 
     @property
-    def place(self) -> str:
+    def heading(self) -> str:
         """The heading of the diff, such as "Deployment web, spec.template.spec:"."""
         return f"{self.owner}, {self.path}:" if self.path else f"{self.owner}:"
 
     @property
     def row(self) -> Row:
         """The diff as a row of an answer, with the label "In git"."""
-        return Row(Label.IN_GIT, "", (self.place, *self.lines))
+        return Row(Label.IN_GIT, "", (self.heading, *self.lines))
 
 
 def with_each_diff_once(rows: Sequence[Row], diffs: Sequence[Diff]) -> Iterator[Row]:
@@ -108,12 +108,12 @@ def field_diff(owner: str, path: str, before: Any, after: Any) -> Diff:
     return diff_of(owner, old, new, parent)
 
 
-def new_object(kind: str, name: str, fields: Mapping[str, Any], path: str = "spec") -> Diff:
+def new_object_diff(kind: str, name: str, fields: Mapping[str, Any], path: str = "spec") -> Diff:
     """Return a diff that adds the fields of an object which the user has to create."""
     return diff_of(f"New {kind} {name}", {}, fields, path)
 
 
-def nested(path: str, value: Any) -> Any:
+def object_with_path(path: str, value: Any) -> Any:
     """Return the JSON object that has only this value, at a path such as "spec.replicas"."""
     for name in reversed(path.split(".")):
         value = {name: value}

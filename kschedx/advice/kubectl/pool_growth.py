@@ -14,7 +14,7 @@ from kschedx.model.cluster.placement import ZONE
 from kschedx.model.cluster.pools import Pool
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.node_groups import GKE_POOL
-from kschedx.model.snapshot.group_members import target_of
+from kschedx.model.snapshot.group_members import total_target_size
 
 
 class PoolResize(Record):
@@ -22,7 +22,7 @@ class PoolResize(Record):
 
     group: str
     """The node group's name in Cluster Autoscaler's status; empty if it is not listed there."""
-    now: int
+    current_nodes: int
     """The number of nodes that the pool or group has now, including those that are on order."""
     size: int
     """The new size. On GKE, each zone gets it."""
@@ -32,20 +32,20 @@ class PoolResize(Record):
     """The autoscaler's present minimum; 0 without an autoscaler."""
     maximum: int = 0
     """The autoscaler's present maximum; 0 without an autoscaler."""
-    has_total: bool = False
+    has_total_limits: bool = False
     """Whether the limits are for all zones together, although `size` is for each."""
-    is_part: bool = False
+    is_one_of_several_groups: bool = False
     """Whether the pool has other node groups, which stay as they are."""
 
     @property
     def added(self) -> int:
         """The number of nodes that the resize adds."""
-        return self.size * self.zones - self.now
+        return self.size * self.zones - self.current_nodes
 
     @property
     def limit(self) -> int:
         """The new size in the unit of `minimum` and `maximum`: for all zones, or for each."""
-        return self.size * self.zones if self.has_total else self.size
+        return self.size * self.zones if self.has_total_limits else self.size
 
     @classmethod
     def of(cls, pool: Pool, more: Mapping[str, int], cluster: ClusterView) -> Self:
@@ -58,7 +58,7 @@ class PoolResize(Record):
         if GKE_POOL in cluster.nodes[pool.nodes[0]].labels:
             return cls._of_gke_pool(pool, more, cluster)
         if not statuses:
-            return cls(group="", now=pool.target_size, size=pool.target_size + count)
+            return cls(group="", current_nodes=pool.target_size, size=pool.target_size + count)
 
         # Grow a group that has the wanted zone in its name, and of those the one with most room.
         zone = max(more)  # any named zone sorts after ""
@@ -71,11 +71,11 @@ class PoolResize(Record):
         now = health.cloud_provider_target if is_part else pool.target_size
         return cls(
             group=status.name,
-            now=now,
+            current_nodes=now,
             size=now + count,
             minimum=health.min_size,
             maximum=health.max_size,
-            is_part=is_part,
+            is_one_of_several_groups=is_part,
         )
 
     @classmethod
@@ -85,7 +85,9 @@ class PoolResize(Record):
         groups = [group for group in (*pool.groups, *pool.empty_zones) if group.statuses]
         for group in groups:
             if group.zone:  # its target also counts the nodes that are on order
-                zone_sizes[group.zone] = max(zone_sizes[group.zone], target_of(group.statuses))
+                zone_sizes[group.zone] = max(
+                    zone_sizes[group.zone], total_target_size(group.statuses)
+                )
         now = zone_sizes.total()
 
         size = -(-(now + sum(more.values())) // len(zone_sizes))  # the average, rounded up
@@ -94,7 +96,7 @@ class PoolResize(Record):
             new_in_zone = more.get(zone, 0) if zone else 0
             size = max(size, zone_size + new_in_zone)
         if not groups:
-            return cls(group="", now=now, size=size, zones=len(zone_sizes))
+            return cls(group="", current_nodes=now, size=size, zones=len(zone_sizes))
 
         statuses = [status for group in groups for status in group.statuses]
         total_maximum = pool.total_maximum
@@ -112,10 +114,10 @@ class PoolResize(Record):
             maximum = max(status.health.max_size for status in statuses)
         return cls(
             group=statuses[0].name,
-            now=now,
+            current_nodes=now,
             size=size,
             zones=len(zone_sizes),
             minimum=minimum,
             maximum=maximum,
-            has_total=bool(total_maximum),
+            has_total_limits=bool(total_maximum),
         )

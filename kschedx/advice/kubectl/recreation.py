@@ -19,7 +19,7 @@ from kschedx.model.api.workloads.workload import Workload, runs_on_schedule
 from kschedx.model.cluster.claims import BINDING_ANNOTATIONS, claim_name
 from kschedx.model.cluster.ownership import Owner, owner_of, pods_of
 from kschedx.model.cluster.printed_commands import (
-    IF_FOUND,
+    DELETE_IF_FOUND_OPTIONS,
     join_commands,
     kubectl,
     patch_command,
@@ -42,7 +42,7 @@ _COMPUTED_IN_JOB: Final = {
 """A merge patch that removes the selector and the labels that hold the old Job's uid."""
 
 
-def recreatable(target: ObjectIdentity, pod: Pod, snapshot: Snapshot) -> Object | None:
+def find_recreatable(target: ObjectIdentity, pod: Pod, snapshot: Snapshot) -> Object | None:
     """Return the object `target`, if a command can safely patch or recreate it.
 
     `target` is where the spec of `pod` comes from: the pod itself, its Job or its CronJob. Return
@@ -121,7 +121,7 @@ def recreate_claim_command(
     if unused_by is None:
         is_unbound = [{"op": "test", "path": "/status/phase", "value": "Pending"}]
         return replace_command(arguments, is_unbound, patch)
-    return join_commands([still_waits(unused_by), replace_command(arguments, patch)])
+    return join_commands([still_waits_command(unused_by), replace_command(arguments, patch)])
 
 
 def renew_claim_command(claim: str, template: str, unused_by: Pod | None = None) -> str:
@@ -138,19 +138,19 @@ def renew_claim_command(claim: str, template: str, unused_by: Pod | None = None)
     pod_name = name.removeprefix(f"{template}-")  # a StatefulSet names its claims TEMPLATE-POD
     return join_commands(
         [
-            still_waits(unused_by) if unused_by else still_unbound(arguments),
+            still_waits_command(unused_by) if unused_by else still_unbound_command(arguments),
             kubectl("delete", *arguments, "--wait=false"),
-            kubectl("delete", "pod", pod_name, "-n", namespace, *IF_FOUND),
+            kubectl("delete", "pod", pod_name, "-n", namespace, *DELETE_IF_FOUND_OPTIONS),
         ]
     )
 
 
-def still_unbound(claim: Sequence[str]) -> str:
+def still_unbound_command(claim: Sequence[str]) -> str:
     """Return a command that fails if the claim, given as kubectl's arguments, has a volume."""
     return kubectl("wait", *claim, "--timeout=0", "--for=jsonpath={.status.phase}=Pending")
 
 
-def still_waits(pod: Pod) -> str:
+def still_waits_command(pod: Pod) -> str:
     """Return a command line that fails unless the pod with this uid still waits for a node."""
     states = f"jsonpath={{.metadata.uid}}={pod.metadata.uid}", "condition=PodScheduled=false"
     check = partial(kubectl, "wait", "pod", pod.name, "-n", pod.namespace, "--timeout=0")

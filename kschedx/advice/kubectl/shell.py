@@ -50,7 +50,7 @@ def with_cleanup(command: str, cleanup: str) -> str:
     return f"{command}; result=$?; {cleanup} && [ $result -eq 0 ]"
 
 
-def in_sequence(commands: Iterable[str]) -> str:
+def chain_commands(commands: Iterable[str]) -> str:
     """Join command lines into one, which stops at the first failure."""
     return " && ".join(command.removeprefix(f"{IF_LAST_SUCCEEDED} && ") for command in commands)
 
@@ -79,7 +79,7 @@ def pasted_lines(command: str) -> tuple[str, ...]:
     return *lines, last
 
 
-def with_options(command: str, options: Sequence[tuple[str, str]]) -> str:
+def with_cluster_options(command: str, options: Sequence[tuple[str, str]]) -> str:
     """Add options that select a cluster to each call of kubectl, helm, kschedx or vcctl.
 
     `options` are (name, value) pairs with kubectl's names. Each program gets them in its own

@@ -45,7 +45,7 @@ class AdmissionProblem(AdviceProblem):
     def propose(self, review: Review) -> Iterator[Candidate]:
         yield from map(Candidate.of_manual_step, self._manual_steps())
         for tried in AdmissionSolver(self.evidence, self.diagnosis).run(review):
-            step = tried.change.made
+            step = tried.change.instructions
             candidate = Candidate(
                 (tried.change,),
                 steps=(step,),
@@ -73,10 +73,10 @@ class AdmissionProblem(AdviceProblem):
         outcome = candidate.outcome
         if not (isinstance(change, QueueingChange) and outcome and outcome.queue):
             return Fix.of(candidate)
-        step = change.made
+        step = change.instructions
         rows = [*queue_rows(outcome, outcome.queue), *change.notes]
-        if change.ask:
-            rows.append(Row(Label.ASK, change.ask))
+        if change.approver:
+            rows.append(Row(Label.ASK, change.approver))
         if change.item and (source := managed_by(change.item, self.evidence.snapshot)):
             # A deploy tool manages the object, and may revert a direct patch.
             rows.append(source_row(source))
@@ -84,7 +84,7 @@ class AdmissionProblem(AdviceProblem):
             step = replace(step, deployed_by=source.name, command=command)
         for diff in change.diffs:
             # If there is a command, only --details shows the diff.
-            lines = diff.place, *diff.lines
+            lines = diff.heading, *diff.lines
             rows.append(Row(Label.IN_GIT, "", lines, is_detail=bool(step.command)))
         if not (step.command or change.diffs):
             step = _with_manifest_check(step, self.evidence)
@@ -94,7 +94,7 @@ class AdmissionProblem(AdviceProblem):
     def with_remarks(self, fixes: Fixes) -> Fixes:
         """If there is no fix, suggest the command that describes the Workload."""
         step = describe_workload(self.evidence)
-        return fixes.or_check(Check(step.confirm, step.look_for))
+        return fixes.with_check_if_empty(Check(step.confirm, step.look_for))
 
 
 def _with_manifest_check(step: Step, evidence: AdmissionEvidence) -> Step:

@@ -2,7 +2,8 @@
 
 The `Goal` is that the risk goes away. Remedies (`advice/remedies`) propose edits, such as a lower
 request or more nodes. Each proposal becomes a `Trial`: the user's whole change is simulated again
-with those edits. A trial that works gives a `Candidate`, a possible fix. Start reading at `solve`.
+with those edits. A trial that works gives a `Candidate`, a possible fix. Start reading at
+`solve_goal`.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -18,25 +19,25 @@ from kschedx.advice.edits.edit import Edit, Edits, PodEdit, are_supported
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.nodes import NodeEdit
 from kschedx.advice.edits.resources import LowerRequest
-from kschedx.advice.edits.workloads import FOR_NEXT_ROLLOUT, ReduceReplicas
+from kschedx.advice.edits.workloads import NEXT_ROLLOUT_NOTE, ReduceReplicas
 from kschedx.advice.harm import is_deep_cut
 from kschedx.advice.order import sort_key
-from kschedx.advice.remedies.avoid_preemption import for_preemption, more_room
+from kschedx.advice.remedies.avoid_preemption import propose_against_preemption, propose_more_room
 from kschedx.advice.remedies.diagnosis_steps.table import proposer_for
-from kschedx.advice.remedies.refusal_search import for_refused_pod
-from kschedx.advice.remedies.remedy import LACKS_PODS
+from kschedx.advice.remedies.refusal_search import fixes_for_refused_pods
+from kschedx.advice.remedies.remedy import RISKS_OF_MISSING_PODS
 from kschedx.advice.remedies.repair_failed_nodes import (
     has_volume_in_lost_zone,
 )
 from kschedx.advice.remedies.table import remedies
-from kschedx.advice.trials.amounts import fitted, lasting
+from kschedx.advice.trials.amounts import find_lasting_cut, fit_amounts
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.fix_rule import DEEP_CUT, NO_PLACE
 from kschedx.advice.trials.goal import Goal
 from kschedx.advice.trials.incident import Incident, Proposal
-from kschedx.advice.trials.outcomes import Outcomes
+from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.places import would_be_shown
-from kschedx.advice.trials.request_limits import limit_rows
+from kschedx.advice.trials.request_limits import highest_request_rows
 from kschedx.advice.trials.review import Review
 from kschedx.advice.trials.risk_of_change import changed_nodes
 from kschedx.advice.trials.search import SearchLimits, Solver, Trial, search
@@ -45,7 +46,7 @@ from kschedx.base.work import Allowance, SearchKind
 from kschedx.changes.scenarios.rollout.report import FailedEdits
 from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.replay.engine.scheduler import Scheduler
-from kschedx.replay.simulate.experiment import Wanted
+from kschedx.replay.simulate.experiment import WantedOutcome
 from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.webhook_endpoints import EndpointRefusal
 
@@ -70,12 +71,12 @@ class ChangeIncident(Incident):
     def __init__(self, goal: Goal, review: Review) -> None:
         self.goal = goal
         self.review = review
-        self.fixes = goal.working
+        self.fixes = goal.working_fixes
         self.cluster = goal.cluster
         self.pod = goal.pod()
-        self.workload = goal.item()
+        self.workload = goal.workload_after()
         self.investigation = goal.investigation
-        self.outcomes = Outcomes(goal.run.scenario.control_plane, goal.cluster)
+        self.outcomes = OutcomeSimulator(goal.run.scenario.control_plane, goal.cluster)
         self.wants_details = goal.wants_all
 
     @property
@@ -89,14 +90,14 @@ class ChangeIncident(Incident):
 
     @property
     def has_old_pods_in_the_way(self) -> bool:
-        return self.goal.rollout is not None and bool(self.goal.rollout.worst.old)
+        return self.goal.rollout is not None and bool(self.goal.rollout.worst.old_pods)
 
     @property
     def waits_for_volume(self) -> bool:
         rollout = self.goal.rollout.worst if self.goal.rollout else None
         return rollout is not None and any(map(rollout.blocking_volumes, rollout.not_ready))
 
-    def outcome(self, edits: Edits, wanted: Wanted = Wanted.ANY) -> Outcome | None:
+    def outcome(self, edits: Edits, wanted: WantedOutcome = WantedOutcome.ANY) -> Outcome | None:
         tried = self.goal.simulate(Trial(edits))
         if tried.reaches_goal or not tried.outcome.reaches_goal:
             return tried.outcome
@@ -148,7 +149,7 @@ class ChangeSolver(Solver[Trial]):
             if not (trial and trial.edits and are_supported(trial.edits, goal.cluster.snapshot)):
                 continue
             # A simulation is costly, so skip a fix for which the answer has no place left.
-            if goal.drain or would_be_shown(goal.kind_of(trial), goal.working):
+            if goal.drain or would_be_shown(goal.kind_of(trial), goal.working_fixes):
                 yield trial
             else:
                 self.review.reject(Candidate(trial.edits), NO_PLACE)
@@ -169,7 +170,9 @@ class ChangeSolver(Solver[Trial]):
             return None
         if proposal.harm:
             return None
-        return Trial(proposal.edits, model=proposal, is_exact=proposal.outcome is not None)
+        return Trial(
+            proposal.edits, source_candidate=proposal, is_exact=proposal.outcome is not None
+        )
 
     def _without_premature_commands(self, step: ManualStep) -> ManualStep:
         """Return the step without the commands that cannot be run before the change is made.
@@ -190,8 +193,8 @@ class ChangeSolver(Solver[Trial]):
         """
         goal = self.goal
         fix = self._replay(trial)
-        if fix is None and goal.alike and goal.simulate(trial).reaches_own_goal:
-            fix = self._replay(replace(trial, is_for_one=True))
+        if fix is None and goal.same_cause_goals and goal.simulate(trial).reaches_own_goal:
+            fix = self._replay(replace(trial, is_for_one_workload=True))
         return fix
 
     def _replay(self, trial: Trial) -> Candidate | None:
@@ -201,8 +204,10 @@ class ChangeSolver(Solver[Trial]):
         is_enough = partial(goal.is_as_good, trial)
         if not (trial.scenario or trial.is_exact):
             reader = goal.run.result.reader
-            wanted_pods = sum(reader.effect(each.owner).wanted for each in (goal, *goal.alike))
-            edits = fitted(edits, is_enough, wanted_pods)
+            wanted_pods = sum(
+                reader.effect(each.owner).wanted for each in (goal, *goal.same_cause_goals)
+            )
+            edits = fit_amounts(edits, is_enough, wanted_pods)
         if not (edits and is_enough(edits)):
             self._record_failure(trial)
             return None
@@ -211,18 +216,18 @@ class ChangeSolver(Solver[Trial]):
             self.review.reject(Candidate(trial.edits), DEEP_CUT)
             return None
 
-        new_pods = goal.rollout and goal.rollout.worst.new
+        new_pods = goal.rollout and goal.rollout.worst.new_pods
         pod = new_pods[0].pod if new_pods else goal.pod(trial.owner)
-        rows = list(limit_rows(edits, is_enough, pod, goal.cluster))
+        rows = list(highest_request_rows(edits, is_enough, pod, goal.cluster))
         lasting_edits = (
             edits if trial.is_exact else self._edits_that_last(replace(trial, edits=edits))
         )
         if lasting_edits != edits:
             edits = lasting_edits
-            rows.append(FOR_NEXT_ROLLOUT)
+            rows.append(NEXT_ROLLOUT_NOTE)
         fix = goal.tested(replace(trial, edits=edits)).with_rows(*rows)
-        if not (fix.harm or any(other.edits == edits for other in goal.working)):
-            goal.working.append(fix)
+        if not (fix.harm or any(other.edits == edits for other in goal.working_fixes)):
+            goal.working_fixes.append(fix)
         return fix
 
     def _record_failure(self, trial: Trial) -> None:
@@ -232,7 +237,7 @@ class ChangeSolver(Solver[Trial]):
             return
         failure = Candidate(trial.edits)
         codes = failure.codes
-        self.goal.failed[codes] = FailedEdits(codes, failure.message, rollout.run.ending)
+        self.goal.failed[codes] = FailedEdits(codes, failure.message, rollout.run.how_it_ends)
 
     def _edits_that_last(self, trial: Trial) -> Edits:
         """Return the trial's edits, with a lower request if the next rollout needs that."""
@@ -246,16 +251,16 @@ class ChangeSolver(Solver[Trial]):
             works = goal.is_as_good(trial, edits)
             return works and goal.simulate(replace(trial, edits=edits)).next_rollout is None
 
-        return lasting(trial.edits, lasts)
+        return find_lasting_cut(trial.edits, lasts)
 
-    def is_first(self, fix: Candidate) -> bool:
+    def can_come_first(self, fix: Candidate) -> bool:
         """Return whether a fix is good enough to come first, so that later trials get less work."""
         if self.goal.drain is not None:
             return len(fix.edits) == 1  # a later trial may show that a step is needless
         return fix.complete and (self.goal.rollout is None or not any(fix.losses()))
 
 
-def solve(goal: Goal, review: Review) -> list[Candidate]:
+def solve_goal(goal: Goal, review: Review) -> list[Candidate]:
     """Return the candidates for one goal. Those that are harmful or not simulated come last."""
     candidates = list(_fixes_for_refused_pods(goal, review))
     stuck = goal.rollout
@@ -280,8 +285,10 @@ def _search_remedies(goal: Goal, review: Review) -> list[Candidate]:
     """Ask all remedies, and return the edits that work or do harm, and the manual steps."""
     code = goal.risk.code
     # Only a recovery helps pods that are not Ready already, and no simulation can show one.
-    awaits_recovery = goal.rollout is not None and bool(goal.rollout.worst.doubted_pods)
-    lacks_pods = code in (*LACKS_PODS, RiskCode.REMOVED) and not awaits_recovery
+    awaits_recovery = goal.rollout is not None and bool(
+        goal.rollout.worst.pods_assumed_not_to_recover
+    )
+    lacks_pods = code in (*RISKS_OF_MISSING_PODS, RiskCode.REMOVED) and not awaits_recovery
     incident = ChangeIncident(goal, review) if lacks_pods else None
 
     def proposals() -> Iterator[Proposal]:
@@ -302,9 +309,9 @@ def _search_remedies(goal: Goal, review: Review) -> list[Candidate]:
         solver = ChangeSolver(goal, review, source)
         candidates += search(solver, SearchLimits() if goal.drain else limits, review)
         candidates += solver.manual_steps
-    if any(fix.complete for fix in goal.working):
+    if any(fix.complete for fix in goal.working_fixes):
         candidates = list(_drop_needless_manual_steps(candidates, review.problem))
-    kept = {fix.edits for fix in goal.working}  # a revision may have withdrawn some
+    kept = {fix.edits for fix in goal.working_fixes}  # a revision may have withdrawn some
     return [
         candidate
         for candidate in candidates
@@ -341,7 +348,7 @@ def _fixes_for_refused_pods(goal: Goal, review: Review) -> Iterator[Candidate]:
     if blockers := goal.blockers:
         # For a blocked drain, it is the refusals behind the blocked pods that count.
         refusals = {}
-        for key in blockers.pods:
+        for key in blockers.pod_by_budget:
             refusals.update(blockers.stuck.refusals(key))
     # If a webhook has lost its pod, it is that pod which needs the fix.
     owners = (
@@ -349,7 +356,7 @@ def _fixes_for_refused_pods(goal: Goal, review: Review) -> Iterator[Candidate]:
     )
     offered: list[Edits] = []
     for owner in islice(owners, _MAX_REFUSED_WORKLOADS):
-        fixes = list(for_refused_pod(goal, owner, review))
+        fixes = list(fixes_for_refused_pods(goal, owner, review))
         if goal.drain:
             fixes = _keep_best(fixes, review)
         for fix in fixes:
@@ -400,7 +407,7 @@ def _fixes_without_losses(
     # A drain keeps `edits`. A rollout may need no other edit once it has the room.
     base = with_edits if goal.drain else goal.without_edits
     loss_goal = Goal(loss, base.run, goal.options, with_edits.risks)
-    for proposal in chain(for_preemption(loss_goal), more_room(loss_goal)):
+    for proposal in chain(propose_against_preemption(loss_goal), propose_more_room(loss_goal)):
         if not (isinstance(proposal, Trial) and proposal.edits):
             continue
         fix = ChangeSolver(loss_goal, review).replay(proposal)

@@ -15,19 +15,19 @@ from kschedx.advice.edits.creation import ProvideKeys
 from kschedx.advice.edits.manual import WorkAroundRefusal
 from kschedx.advice.fix import Fix, Fixes
 from kschedx.advice.pipeline import AdviceProblem, ManualProblem
-from kschedx.advice.remedies.corrections.corrected import Corrected
+from kschedx.advice.remedies.corrections.corrected import CorrectionResult
 from kschedx.advice.repetition import Repetition
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.review import Review
 from kschedx.base.record import cached_property, field, replace
-from kschedx.diagnosis.rows.row import Label, Row, not_simulated
+from kschedx.diagnosis.rows.row import Label, Row, not_simulated_row
 
 
 class CorrectedProblem(AdviceProblem):
     """A wrapper of the problem `inner` that also proposes the corrections of the user's change."""
 
     inner: AdviceProblem
-    corrected: Corrected | None = None
+    corrected: CorrectionResult | None = None
     """The corrections that were found; None if there are none."""
     reword: Callable[[Fix], Fix] = lambda fix: fix
     """The function that puts a fix of `inner` into the author's terms, as for manifests."""
@@ -48,11 +48,11 @@ class CorrectedProblem(AdviceProblem):
         As a last resort, also propose to give up the part of the change that is to blame, although
         that part is no mistake.
         """
-        corrected = self.corrected or Corrected()
-        self._corrections[:] = corrected.first
-        yield from corrected.first
+        corrected = self.corrected or CorrectionResult()
+        self._corrections[:] = corrected.mistake_fixes
+        yield from corrected.mistake_fixes
 
-        has_whole_fix = bool(corrected.first)
+        has_whole_fix = bool(corrected.mistake_fixes)
         for candidate in self.inner.propose(review):
             # The author may really want the new ConfigMap or Secret key, and only has to create it.
             provides_keys = candidate.complete and set(candidate.codes) == {ProvideKeys.code}
@@ -60,7 +60,9 @@ class CorrectedProblem(AdviceProblem):
             has_whole_fix |= _is_whole_fix(candidate, review)
 
         # `take_back` is costly, because it simulates the whole change again.
-        needs_last_resort = not corrected.first and (corrected.holds_up_other or not has_whole_fix)
+        needs_last_resort = not corrected.mistake_fixes and (
+            corrected.blocks_other_command or not has_whole_fix
+        )
         if corrected.take_back and needs_last_resort:
             self._corrections[:] = corrected.take_back()
             yield from self._corrections
@@ -71,15 +73,15 @@ class CorrectedProblem(AdviceProblem):
     def repeat(self, candidate: Candidate) -> Repetition | None:
         return None if self._is_correction(candidate) else self.inner.repeat(candidate)
 
-    def holds(self, candidate: Candidate, place: int) -> bool:
-        return self.inner.holds(candidate, place)
+    def works_in_all_orders(self, candidate: Candidate, place: int) -> bool:
+        return self.inner.works_in_all_orders(candidate, place)
 
     def word(self, candidate: Candidate) -> Fix:
         if self.corrected is None or not self._is_correction(candidate):
             return self.reword(self.inner.word(candidate))
         for tried in self.corrected.tried:
             if tried.candidate.edits is candidate.edits:
-                return tried.worded(candidate)
+                return tried.describe_fix(candidate)
         return _describe_workaround(candidate)
 
     def with_remarks(self, fixes: Fixes) -> Fixes:
@@ -107,14 +109,14 @@ def _describe_workaround(candidate: Candidate) -> Fix:
 
     if candidate.may_fall_short and (outcome is None or outcome.reaches_goal):
         rows = [
-            not_simulated("that object is accepted"),
+            not_simulated_row("that object is accepted"),
             Row(Label.NOTE, "another is still refused"),
         ]
     elif outcome and candidate.context:
         rows = list(recreation_rows(outcome, candidate.context, is_pod=step.is_for_pod))
     else:
         doubt = Row(Label.UNSURE, "whether the pods then become Ready")
-        rows = [not_simulated("the manifest is accepted"), doubt]
+        rows = [not_simulated_row("the manifest is accepted"), doubt]
     rows += (Row(Label.HARM, drawback) for drawback in candidate.drawbacks)
     return Fix.of(candidate).with_description(step.action, rows)
 

@@ -14,7 +14,7 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.pipeline import AdviceProblem
 from kschedx.advice.prices import with_price
 from kschedx.advice.trials.review import Review
-from kschedx.advice.wording.fixes import word_candidate
+from kschedx.advice.wording.fixes import describe_candidate
 from kschedx.base.record import cached_property
 
 
@@ -30,10 +30,10 @@ class EditProblem(AdviceProblem):
         return with_price(candidate, self.wording)
 
     def word(self, candidate: Candidate) -> Fix:
-        return word_candidate(candidate, self.wording)
+        return describe_candidate(candidate, self.wording)
 
 
-class SolvedProblem(EditProblem):
+class SolverProblem(EditProblem):
     """A problem whose candidates come from one function, as for a gang or for refused pods."""
 
     solve: Callable[[Review], Iterable[Candidate]]

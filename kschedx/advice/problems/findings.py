@@ -1,9 +1,9 @@
 """Chooses how to search for the fixes for each kind of finding in applied manifests.
 
 When kschedx simulates an apply, as in `kschedx check`, each finding has facts of its own type, such
-as `PodsWithoutNode`. `PROBLEMS` maps that type to a function that builds the problem: the object
-that proposes and simulates fixes for `advise` (`advice/pipeline.py`). Such a function returns None
-if there is nothing to search. A `Target` is a workload or pod in the manifests.
+as `PodsWithoutNode`. `PROBLEM_BUILDERS` maps that type to a function that builds the problem: the
+object that proposes and simulates fixes for `advise` (`advice/pipeline.py`). Such a function
+returns None if there is nothing to search. A `Target` is a workload or pod in the manifests.
 """
 
 from collections.abc import Callable, Mapping
@@ -16,16 +16,20 @@ from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.placement import DropNodeName
 from kschedx.advice.pipeline import AdviceProblem, ManualProblem
 from kschedx.advice.problems.change_incident import has_remedies
-from kschedx.advice.problems.edit_problem import SolvedProblem
-from kschedx.advice.problems.new_pod import NewPodProblem, without_own_pod, wording_for_target
+from kschedx.advice.problems.edit_problem import SolverProblem
+from kschedx.advice.problems.new_pod import (
+    NewPodProblem,
+    without_commands_on_pod,
+    wording_for_target,
+)
 from kschedx.advice.problems.origin_search import OriginSearch
 from kschedx.advice.problems.risk import RiskProblem
-from kschedx.advice.remedies.provide_keys import steps_for_keys
+from kschedx.advice.remedies.provide_keys import steps_for_missing_keys
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.goal import Goal
 from kschedx.advice.wording.fixes import wording_for
 from kschedx.base.record import replace
-from kschedx.changes.deploy.manifests.simulated import SimulatedApply, recorded_for
+from kschedx.changes.deploy.manifests.simulated import SimulatedApply, reporting_workload_of
 from kschedx.changes.deploy.target import SCALED, Target, workloads_of
 from kschedx.changes.detection.facts import (
     HarmByApply,
@@ -41,7 +45,7 @@ from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.changes.verdicts.origin import RiskFacts
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.ownership import pods_of, replica_sets_of
-from kschedx.model.snapshot.admission.unread_fields import IS_DRAFT
+from kschedx.model.snapshot.admission.unread_fields import DRAFT_ANNOTATION
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.kubelet import admission_failure
 from kschedx.replay.simulate.pod_limit import MAX_PODS_IN_CLUSTER
@@ -100,14 +104,14 @@ def _problem_of_missing_key(facts: MissingKey, search: OriginSearch) -> AdvicePr
 
     For a workload that rolls out, the fixes are simulated. Otherwise they are manual steps.
     """
-    target = search.applied.by_name.get(facts.workload) if search.applied else None
+    target = search.applied.targets_by_name.get(facts.workload) if search.applied else None
     if not (search.applied and target and target.rollable):
         if facts.keys is None:
             return None
-        return ManualProblem(list(steps_for_keys(facts.keys, facts.workload.namespace)))
+        return ManualProblem(list(steps_for_missing_keys(facts.keys, facts.workload.namespace)))
     # A template may be marked as a draft, whose keys a CI pipeline may still provide. Its pods
     # would start in a simulation, so the mark is cleared.
-    workload = target.rollable.with_template_annotation(IS_DRAFT, "")
+    workload = target.rollable.with_template_annotation(DRAFT_ANNOTATION, "")
     return _problem_of_stuck_rollout(search.applied, replace(target, item=workload))
 
 
@@ -155,8 +159,8 @@ def _problem_of_node_name(facts: WrongNodeName, search: OriginSearch) -> AdviceP
         candidate = outcomes.tested(Candidate((edit,)), pod)
         if candidate.complete:
             steps = steps_for_edits(candidate.edits, pod, cluster)
-            fixes.append(without_own_pod(replace(candidate, steps=steps), pod))
-    return SolvedProblem(lambda _: fixes, wording_for(pod, cluster, new=True))
+            fixes.append(without_commands_on_pod(replace(candidate, steps=steps), pod))
+    return SolverProblem(lambda _: fixes, wording_for(pod, cluster, new=True))
 
 
 def _problem_of_refused_pods(facts: PodsNotCreated, _: OriginSearch) -> AdviceProblem | None:
@@ -166,7 +170,7 @@ def _problem_of_refused_pods(facts: PodsNotCreated, _: OriginSearch) -> AdvicePr
     target = facts.target
     applied = facts.applied
     assert target.workload is not None
-    owner = recorded_for(target, applied.before)
+    owner = reporting_workload_of(target, applied.before)
     snapshot = applied.after
     if target.before is None:
         # The workload is new, so the user makes the fix before it has any pod or ReplicaSet.
@@ -174,7 +178,7 @@ def _problem_of_refused_pods(facts: PodsNotCreated, _: OriginSearch) -> AdvicePr
         for item in created:
             snapshot = snapshot.without_object(type(item), key_of(item))
     solver = RefusalSolver(target.workload, snapshot, applied.control_plane, None, owner)
-    return SolvedProblem(
+    return SolverProblem(
         solver.solve, wording_for_target(solver.wording(new=True), target, applied)
     )
 
@@ -185,7 +189,9 @@ def _problem_of_queued_job(facts: JobNotAdmitted, _: OriginSearch) -> AdviceProb
     return AdmissionProblem(facts.evidence, facts.diagnosis)
 
 
-PROBLEMS: Final[Mapping[type[RiskFacts], Callable[[Any, OriginSearch], AdviceProblem | None]]] = {
+PROBLEM_BUILDERS: Final[
+    Mapping[type[RiskFacts], Callable[[Any, OriginSearch], AdviceProblem | None]]
+] = {
     AssessedRollout: _problem_of_rollout,
     HarmByApply: _problem_of_harm,
     PodsWithoutNode: _problem_of_pending_pods,

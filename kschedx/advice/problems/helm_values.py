@@ -16,20 +16,20 @@ from typing import Any, Final
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.availability import KeepReplicas
 from kschedx.advice.edits.edit import Edits, Step, apply_all
-from kschedx.advice.edits.rollback import REVISION, CorrectChange, KeepObject, TakeBack
+from kschedx.advice.edits.rollback import REVISION_PLACEHOLDER, CorrectChange, KeepObject, TakeBack
 from kschedx.advice.fix import Fix, Fixes
-from kschedx.advice.order import in_order
+from kschedx.advice.order import sort_candidates
 from kschedx.advice.pipeline import AdviceProblem
-from kschedx.advice.remedies.corrections.at_fault import AtFault
-from kschedx.advice.remedies.corrections.blame import is_gone
-from kschedx.advice.remedies.corrections.change_parts import is_public, path_of
-from kschedx.advice.remedies.corrections.corrected import Corrected
+from kschedx.advice.remedies.corrections.at_fault import FaultLocation
+from kschedx.advice.remedies.corrections.blame import is_issue_gone
+from kschedx.advice.remedies.corrections.change_parts import is_safe_to_show, path_from_steps
+from kschedx.advice.remedies.corrections.corrected import CorrectionResult
 from kschedx.advice.remedies.corrections.search import may_be_corrected
 from kschedx.advice.remedies.corrections.wording import (
     added_risks,
     harm_rows,
     rollout_outcome,
-    with_result,
+    with_result_rows,
 )
 from kschedx.advice.repetition import Repetition
 from kschedx.advice.trials.facts import ProblemFacts
@@ -59,7 +59,7 @@ from kschedx.model.repository.plain_values import (
     format_scalar,
     scalar_addresses,
     value_in,
-    with_operations,
+    with_json_patch,
 )
 from kschedx.model.snapshot.files.field_path import Address
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -84,7 +84,7 @@ class HelmProblem(AdviceProblem):
     """The assessment of the user's commands without any fix."""
     run: SimulatedScript
     """The simulation of the user's commands."""
-    corrected: Corrected
+    corrected: CorrectionResult
     """The corrections that were found for mistakes in the rendered objects."""
 
     @cached_property
@@ -117,7 +117,7 @@ class HelmProblem(AdviceProblem):
             return [*(fix for fix in candidates if KeepObject.code not in fix.codes), *harmful]
 
         # Finding arguments takes several renderings, so only the best candidates get them.
-        remaining = in_order(candidates, review.problem)
+        remaining = sort_candidates(candidates, review.problem)
         usable: list[Candidate] = []
         with Allowance(SearchKind.HELM_VALUES):
             for candidate in self._search.usable_candidates(remaining, self.corrected):
@@ -129,8 +129,8 @@ class HelmProblem(AdviceProblem):
         undone = [replace(fix, is_undone_by_helm=True) for fix in remaining]
         return [*usable, *undone, *harmful]
 
-    def holds(self, candidate: Candidate, place: int) -> bool:
-        return bool(candidate.helm_arguments) or self.inner.holds(candidate, place)
+    def works_in_all_orders(self, candidate: Candidate, place: int) -> bool:
+        return bool(candidate.helm_arguments) or self.inner.works_in_all_orders(candidate, place)
 
     def repeat(self, candidate: Candidate) -> Repetition | None:
         return self.inner.repeat(candidate)
@@ -160,7 +160,7 @@ class _ValueSearch(Record, dict=True):
     """For each set of arguments and edits that works, the assessment of the command with them."""
 
     def usable_candidates(
-        self, remaining: list[Candidate], corrected: Corrected
+        self, remaining: list[Candidate], corrected: CorrectionResult
     ) -> Iterator[Candidate]:
         """Yield the candidates that a user of the chart can make, most with Helm arguments.
 
@@ -174,7 +174,9 @@ class _ValueSearch(Record, dict=True):
                 None, [self._with_arguments(Candidate((edit,)), (_REUSE_VALUES_FLAG,))]
             )
         # If no field of a manifest is known to be at fault, a changed value may still be.
-        is_unexplained = not corrected.first and not any(part.path for part in corrected.parts)
+        is_unexplained = not corrected.mistake_fixes and not any(
+            part.path for part in corrected.parts
+        )
         if (is_unexplained and self.issue.code in _UNINTENDED_RISKS) or is_namespace_loss(
             self.issue
         ):
@@ -187,7 +189,7 @@ class _ValueSearch(Record, dict=True):
             index = remaining.index(candidate)
             if versions := list(self._usable_versions(candidate)):
                 del remaining[index]
-            elif corrected.first and candidate is best[0]:
+            elif corrected.mistake_fixes and candidate is best[0]:
                 # A mistake must be corrected even if no argument can do that.
                 versions = [remaining.pop(index).with_rows(_NO_ARGUMENT_ROW)]
             else:
@@ -243,9 +245,11 @@ class _ValueSearch(Record, dict=True):
         """
         intended_paths: set[tuple[str, ...]] = set()
         for end in self.run.ends:
-            for write in end.request.refused:
+            for write in end.request.refused_writes:
                 # `meant` is the path at which the refused field probably belongs.
-                paths = (path_of(refusal.meant) for refusal in write.refusals if refusal.meant)
+                paths = (
+                    path_from_steps(refusal.meant) for refusal in write.refusals if refusal.meant
+                )
                 intended_paths.update(paths)
         return any(
             correction.path in intended_paths and correction.value is not None
@@ -262,7 +266,7 @@ class _ValueSearch(Record, dict=True):
                 continue
             name = ObjectName(step.target.kind, step.target.namespace, step.target.name)
             if name in manifests and (patch := _patch_of(step, self.result.before)):
-                patched[name] = with_operations(patched.get(name, manifests[name]), patch)
+                patched[name] = with_json_patch(patched.get(name, manifests[name]), patch)
         return patched
 
     def _restore_earlier_value(self, edit_type: type[CorrectChange]) -> Iterator[Candidate]:
@@ -298,8 +302,8 @@ class _ValueSearch(Record, dict=True):
     @cached_property
     def _words_at_fault(self) -> set[str]:
         """The names of the objects at fault, and the keys and values of their fields at fault."""
-        at_fault = AtFault(self.issue, self.result)
-        leaves = at_fault.leaves(self.upgrade.manifests())
+        at_fault = FaultLocation(self.issue, self.result)
+        leaves = at_fault.faulty_fields_in(self.upgrade.manifests())
         return at_fault.names.union(*((path[-1], str(value)) for path, value in leaves))
 
     def _with_arguments(self, candidate: Candidate, arguments: Arguments) -> Candidate | None:
@@ -331,7 +335,9 @@ class _ValueSearch(Record, dict=True):
             snapshot = cluster.snapshot.with_objects(filter(None, workloads))
             script = replace(script, snapshot=snapshot)
         trial = assess(script, replace(self.result.options, undo=False))
-        return trial if is_gone(self.issue, self.result.assessment, trial.assessment) else None
+        return (
+            trial if is_issue_gone(self.issue, self.result.assessment, trial.assessment) else None
+        )
 
     def _with_values(self, fix: Fix, arguments: Arguments, trial: ChangeResult) -> Fix:
         """Return the fix with the arguments in place of its diffs, and with what `trial` shows."""
@@ -343,7 +349,9 @@ class _ValueSearch(Record, dict=True):
             action = f"Give {edit.owner} {edit.replicas} replicas"
         fix = replace(fix, helm_arguments=arguments, title=action)
         if isinstance(edit, CorrectChange | KeepReplicas):
-            return with_result(replace(fix, notes=(arguments_row,)), self.issue, self.result, trial)
+            return with_result_rows(
+                replace(fix, notes=(arguments_row,)), self.issue, self.result, trial
+            )
 
         rows = [row for row in fix.notes if row.label is not Label.IN_GIT]
         fix = replace(fix, notes=(*rows, arguments_row))
@@ -362,7 +370,10 @@ class _ValueSearch(Record, dict=True):
             return fix
 
         def fill_in_revision(step: Step) -> Step:
-            if not step.command.startswith("helm rollback") or REVISION not in step.command:
+            if (
+                not step.command.startswith("helm rollback")
+                or REVISION_PLACEHOLDER not in step.command
+            ):
                 return step
             release = self.upgrade.release
             command = helm("rollback", release.name, str(max(numbers)), "-n", release.namespace)
@@ -374,7 +385,7 @@ class _ValueSearch(Record, dict=True):
     def _public_text_before(self) -> str:
         """The names and the values that are no secrets, in the release before the command."""
         content = self.upgrade.base.content if self.upgrade.base else None
-        return _public_text(content.all if content else {})
+        return _public_text(content.all_manifests if content else {})
 
     def _may_print_function(self, manifests: Mapping[ObjectName, Any]) -> MayPrint:
         """Return a function that tells whether a chart's value may be printed, as it is no secret.
@@ -403,7 +414,7 @@ def _public_text(manifests: Mapping[ObjectName, Any]) -> str:
         format_scalar(value)
         for manifest in manifests.values()
         for path, value in leaves_in(manifest)
-        if is_public(manifest, path, value)
+        if is_safe_to_show(manifest, path, value)
     )
     return " ".join((*(name.name for name in manifests), *values))
 

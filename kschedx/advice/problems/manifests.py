@@ -11,9 +11,9 @@ from typing import Final
 
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.rollback import CorrectChange
-from kschedx.advice.remedies.corrections.blame import CorrectableChange, is_gone
+from kschedx.advice.remedies.corrections.blame import CorrectableChange, is_issue_gone
 from kschedx.advice.remedies.corrections.change_parts import ChangePart, parts_of
-from kschedx.advice.remedies.corrections.corrected import Corrected
+from kschedx.advice.remedies.corrections.corrected import CorrectionResult
 from kschedx.advice.remedies.corrections.search import corrections_for, may_be_corrected
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
@@ -23,7 +23,7 @@ from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, SuspectField
 from kschedx.changes.verdicts.risk import Issue, RiskTopic
-from kschedx.model.api.field_paths import address_in
+from kschedx.model.api.field_paths import resolve_path_keys
 from kschedx.replay.apiserver.corrections import FieldCorrection
 
 _MAX_TRIALS: Final = 8
@@ -35,7 +35,7 @@ One search serves all objects with the same mistake.
 
 def with_corrected_origins(
     result: ChangeResult, plan: ApplyPlan, issues: Sequence[Issue]
-) -> list[tuple[Issue, Corrected | None]]:
+) -> list[tuple[Issue, CorrectionResult | None]]:
     """Return each issue with the corrections of its mistake; with None if none were found.
 
     An issue that has corrections is returned with the corrected field as its first suspect.
@@ -53,26 +53,26 @@ def with_corrected_origins(
         parts = [part for write in plan.writes for part in parts_of(write)]
     change = CorrectableChange(result, parts, reassess)
 
-    by_origin_id: dict[int, Corrected] = {}
+    by_origin_id: dict[int, CorrectionResult] = {}
     for issue in possible_mistakes:
         corrected = _reuse_corrections(by_origin_id.values(), issue, change)
         if corrected is None and len(change.trials) < _MAX_TRIALS:
             corrected = corrections_for(change, issue, only_mistakes=True)
-        by_origin_id.setdefault(id(issue.origin), corrected or Corrected())
+        by_origin_id.setdefault(id(issue.origin), corrected or CorrectionResult())
         if corrected and corrected.is_cut_short:
             break  # the limit on the work of all searches is reached
     return [_blame_corrected_field(issue, by_origin_id.get(id(issue.origin))) for issue in issues]
 
 
 def _reuse_corrections(
-    earlier: Iterable[Corrected], issue: Issue, change: CorrectableChange
-) -> Corrected | None:
+    earlier: Iterable[CorrectionResult], issue: Issue, change: CorrectableChange
+) -> CorrectionResult | None:
     """Return the corrections of an earlier issue that remove `issue` too; None if none do."""
     for corrected in earlier:
-        fixes = corrected.first
+        fixes = corrected.mistake_fixes
         if fixes and corrected.is_about(issue) and _removes_issue(fixes[0], issue, change):
             helping = tuple(fix for fix in fixes if _removes_issue(fix, issue, change))
-            return replace(corrected, first=helping)
+            return replace(corrected, mistake_fixes=helping)
     return None
 
 
@@ -81,7 +81,7 @@ def _removes_issue(fix: Candidate, issue: Issue, change: CorrectableChange) -> b
     if not isinstance(edit := fix.edits[0], CorrectChange):
         return False
     trial = change.trial(edit.corrections, in_all_orders=True)
-    return is_gone(issue, change.result.assessment, trial.assessment)
+    return is_issue_gone(issue, change.result.assessment, trial.assessment)
 
 
 def _may_be_mistake(issue: Issue) -> bool:
@@ -99,11 +99,11 @@ def _may_be_mistake(issue: Issue) -> bool:
 
 
 def _blame_corrected_field(
-    issue: Issue, corrected: Corrected | None
-) -> tuple[Issue, Corrected | None]:
+    issue: Issue, corrected: CorrectionResult | None
+) -> tuple[Issue, CorrectionResult | None]:
     """Make the corrected field the issue's first suspect, and return it with the corrections."""
     origin = issue.origin
-    if not (origin and corrected and corrected.first):
+    if not (origin and corrected and corrected.mistake_fixes):
         return issue, None
     suspects = origin.suspects
     if corrected.parts:
@@ -117,5 +117,5 @@ def _blame_corrected_field(
 def _as_suspect_field(part: ChangePart) -> SuspectField:
     """Return the place in its manifest of a field that the user has changed."""
     manifest = part.write.named and part.write.named.manifest
-    address = address_in(manifest, part.path)
+    address = resolve_path_keys(manifest, part.path)
     return SuspectField(address, object=part.name, hides_value=not part.may_show(part.new))

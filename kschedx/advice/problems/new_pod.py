@@ -20,13 +20,13 @@ from kschedx.advice.edits.edit import (
     apply_to_workload,
 )
 from kschedx.advice.fix import Fix
-from kschedx.advice.prices import price_for_own_pod, with_price
+from kschedx.advice.prices import with_price, with_price_and_context
 from kschedx.advice.problems.edit_problem import EditProblem
 from kschedx.advice.problems.pod_incident import NewPodIncident
 from kschedx.advice.trials.facts import ProblemFacts
-from kschedx.advice.trials.outcomes import Outcomes
+from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.review import Review
-from kschedx.advice.wording.fixes import word_candidate, wording_for
+from kschedx.advice.wording.fixes import describe_candidate, wording_for
 from kschedx.advice.wording.joint_fixes import with_parts, with_result_row
 from kschedx.base.record import cached_property, replace
 from kschedx.base.words import format_count, inflect, join_few_names
@@ -49,47 +49,47 @@ from kschedx.replay.simulate.scenario import PlainChange
 class NewPodProblem(EditProblem):
     """A pod that is Pending in the simulated cluster, after all manifests have been applied."""
 
-    found: PodsWithoutNode
+    finding: PodsWithoutNode
     """The finding: the pods without a node, and the other workloads with the same cause."""
-    outcomes: Outcomes
+    outcomes: OutcomeSimulator
     """The simulator that tells how far the workload gets with some edits."""
 
     @property
     def _target(self) -> Target:
-        return self.found.pending.target
+        return self.finding.pending.target
 
     @cached_property
     def facts(self) -> ProblemFacts:
-        evidence = self.found.pending.first.evidence
-        stored = _workload_in_cluster(self._target, self.found.applied)
+        evidence = self.finding.pending.first_pod.evidence
+        stored = _workload_in_cluster(self._target, self.finding.applied)
         return ProblemFacts(
             cluster=evidence.cluster,
             pod=evidence.pod,
             evidence=evidence,
             workload=self._target.workload,
-            before_change=stored.template if stored else None,
+            template_before_change=stored.template if stored else None,
             is_new_workload=stored is None,
         )
 
     @cached_property
     def wording(self) -> Wording:
-        evidence = self.found.pending.first.evidence
+        evidence = self.finding.pending.first_pod.evidence
         wording = wording_for(evidence.pod, evidence.cluster, new=True)
-        return wording_for_target(wording, self._target, self.found.applied)
+        return wording_for_target(wording, self._target, self.finding.applied)
 
     def propose(self, review: Review) -> list[Candidate]:
-        pod = self.found.pending.first
+        pod = self.finding.pending.first_pod
         # Leads (findings on which component is at fault) rest on events and ages, which a
         # simulated pod does not have.
         investigation = Investigation(pod.evidence, pod.diagnosis, needs=(), leads=())
         incident = NewPodIncident(investigation, pod.scheduler, self.outcomes, review)
         incident.workload = self._target.workload
-        incident.more_pods = self.found.not_created
+        incident.more_pods = self.finding.not_created
         return [self._extend_to_other_workloads(candidate) for candidate in incident.solve()]
 
     def _extend_to_other_workloads(self, candidate: Candidate) -> Candidate:
         """Extend an edit of the template to the other workloads that have the same cause."""
-        others = self.found.alike
+        others = self.finding.with_same_diagnosis
         if candidate.harm or not (others and candidate.complete):
             return candidate
         edits_by_target = [(target, self._edits_for(target, candidate)) for target in others]
@@ -107,7 +107,7 @@ class NewPodProblem(EditProblem):
         """Return the candidate's edits, adapted to another workload; empty if none applies."""
         if target.workload is None:
             return ()
-        stored = _workload_in_cluster(target, self.found.applied)
+        stored = _workload_in_cluster(target, self.finding.applied)
         adapted = (edit.for_workload(target.workload, stored) for edit in candidate.edits)
         return tuple(filter(None, adapted))
 
@@ -116,7 +116,7 @@ class NewPodProblem(EditProblem):
 
         `edits` are for this problem's workload, and `others` has those of each other workload.
         """
-        applied = self.found.applied
+        applied = self.finding.applied
         control_plane = applied.control_plane
         cluster = control_plane.initial_state(applied.with_non_workloads).cluster
         if not all(edit.can_be_made_in(cluster) for edit in edits):
@@ -135,21 +135,21 @@ class NewPodProblem(EditProblem):
 
     def _part_for_workload(self, target: Target, edits: Edits) -> Candidate:
         """Return the part of a fix that edits another workload, with its steps and costs."""
-        applied = self.found.applied
+        applied = self.finding.applied
         waiting = next(live.pod for live in applied.pods(target) if not live.node)
-        cluster = self.found.pending.first.evidence.cluster
+        cluster = self.finding.pending.first_pod.evidence.cluster
         wording = wording_for_target(wording_for(waiting, cluster, new=True), target, applied)
-        return without_own_pod(price_for_own_pod(Candidate(edits), wording), waiting)
+        return without_commands_on_pod(with_price_and_context(Candidate(edits), wording), waiting)
 
     def simulate(self, candidate: Candidate) -> Candidate:
-        return without_own_pod(with_price(candidate, self.wording), self.wording.pod)
+        return without_commands_on_pod(with_price(candidate, self.wording), self.wording.pod)
 
     def word(self, candidate: Candidate) -> Fix:
-        fix = word_candidate(candidate, self.wording)
+        fix = describe_candidate(candidate, self.wording)
         if not candidate.parts:
             return fix
         contexts = [part.context or self.wording for part in candidate.parts]
-        parts = map(word_candidate, candidate.parts, contexts)
+        parts = map(describe_candidate, candidate.parts, contexts)
         names = [top_workload(context.pod, context.cluster.snapshot).name for context in contexts]
         count = format_count(len(names) + 1, "workload")
         return with_parts(
@@ -161,7 +161,7 @@ def _note_unhelped_workloads(candidate: Candidate, unhelped: Sequence[Target]) -
     """Return the candidate with a note on the workloads in `unhelped`, which it does not help."""
     if not unhelped:
         return candidate
-    names = join_few_names([target.shown.name for target in unhelped])
+    names = join_few_names([target.shown_name.name for target in unhelped])
     note = Row(Label.NOTE, f"{names} {inflect(len(unhelped), 'keeps', 'keep')} that risk")
     return replace(candidate, still_at_risk=len(unhelped)).with_rows(note)
 
@@ -171,7 +171,7 @@ def _workload_in_cluster(target: Target, applied: SimulatedApply) -> Workload | 
 
     For a CronJob, that is the Job of its next run.
     """
-    name = target.shown
+    name = target.shown_name
     if name.kind == CronJob.kind_name:
         cron_job = applied.before.get(CronJob, f"{name.namespace}/{name.name}")
         return cron_job.next_run() if cron_job else None
@@ -185,7 +185,7 @@ def wording_for_target(wording: Wording, target: Target, applied: SimulatedApply
     pod gets that as its owner. For other targets, `wording` is returned as it is.
     """
     cron_jobs = applied.plan.manifests.cron_jobs
-    cron_job = next((each for each in cron_jobs if ObjectName.of(each) == target.shown), None)
+    cron_job = next((each for each in cron_jobs if ObjectName.of(each) == target.shown_name), None)
     if cron_job is None:
         return wording
     owner = OwnerReference(
@@ -196,7 +196,7 @@ def wording_for_target(wording: Wording, target: Target, applied: SimulatedApply
     return wording_for(pod, cluster, new=True, baseline=wording.baseline)
 
 
-def without_own_pod(fix: Candidate, pod: Pod) -> Candidate:
+def without_commands_on_pod(fix: Candidate, pod: Pod) -> Candidate:
     """Return the fix without the commands that delete or inspect the pod.
 
     The pod exists only in the simulation, so these commands would fail.

@@ -12,13 +12,16 @@ from typing import TYPE_CHECKING, Final
 
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.deletions import RecreatePods
-from kschedx.advice.edits.manual import APPLY
+from kschedx.advice.edits.manual import APPLY_MANIFESTS_STEP
 from kschedx.advice.fix import Fix, Fixes
 from kschedx.advice.pipeline import AdviceProblem, ManualProblem, advise
 from kschedx.advice.problems.check_input import AssumedClusterProblem
 from kschedx.advice.problems.corrected import CorrectedProblem, RefusedFieldProblem
 from kschedx.advice.problems.origin_search import OriginSearch
-from kschedx.advice.remedies.corrections.refused_fields import way_out, with_old_value
+from kschedx.advice.remedies.corrections.refused_fields import (
+    fix_for_refused_field,
+    with_keep_old_value,
+)
 from kschedx.base.record import replace
 from kschedx.changes.detection.facts import BudgetNeverAllows, MistypedValue, RefusedChange
 from kschedx.changes.verdicts.origin import RiskOrigin
@@ -27,7 +30,7 @@ from kschedx.model.cluster.ownership import pods_of
 from kschedx.model.cluster.references import ObjectName
 
 if TYPE_CHECKING:
-    from kschedx.advice.remedies.corrections.corrected import Corrected
+    from kschedx.advice.remedies.corrections.corrected import CorrectionResult
     from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 
 _ONE_EVICTION: Final = (("maxUnavailable", 1), ("minAvailable", None))
@@ -37,7 +40,7 @@ _ONE_EVICTION: Final = (("maxUnavailable", 1), ("minAvailable", None))
 def fixes_for_origin(
     origin: RiskOrigin,
     search: OriginSearch | None = None,
-    corrected: Corrected | None = None,
+    corrected: CorrectionResult | None = None,
     *,
     is_cluster_assumed: bool = False,
     lacks_node: bool = False,
@@ -58,7 +61,7 @@ def fixes_for_origin(
 def problem_for_author(
     origin: RiskOrigin,
     search: OriginSearch | None = None,
-    corrected: Corrected | None = None,
+    corrected: CorrectionResult | None = None,
     *,
     is_cluster_assumed: bool = False,
     lacks_node: bool = False,
@@ -80,17 +83,22 @@ def problem_for_author(
 
 def _problem_of(origin: RiskOrigin, search: OriginSearch | None) -> AdviceProblem:
     """Return the problem for the origin's type of facts: with known steps, or with a search."""
-    from kschedx.advice.remedies.manifest_steps import STEPS, steps_for
+    from kschedx.advice.remedies.manifest_steps import (
+        MANUAL_FIXES_BY_FACTS,
+        manual_fixes_for_origin,
+    )
 
     facts = origin.facts
     if isinstance(facts, RefusedChange):
         fix = _fix_for_refused_field(facts, origin.object, search)
-        return RefusedFieldProblem(with_old_value(facts.refused, fix))
-    if facts is None or search is None or type(facts) in STEPS:
-        return ManualProblem(steps_for(origin))
-    from kschedx.advice.problems.findings import PROBLEMS  # slow to import, and rarely needed
+        return RefusedFieldProblem(with_keep_old_value(facts.refused, fix))
+    if facts is None or search is None or type(facts) in MANUAL_FIXES_BY_FACTS:
+        return ManualProblem(manual_fixes_for_origin(origin))
+    from kschedx.advice.problems.findings import (
+        PROBLEM_BUILDERS,  # slow to import, and rarely needed
+    )
 
-    return PROBLEMS[type(facts)](facts, search) or ManualProblem(())
+    return PROBLEM_BUILDERS[type(facts)](facts, search) or ManualProblem(())
 
 
 def _apply_before_deletion(fix: Fix) -> Fix:
@@ -102,7 +110,7 @@ def _apply_before_deletion(fix: Fix) -> Fix:
     deletes_pods = (
         first_step is not None and first_step.code == RecreatePods.code and first_step.command
     )
-    return replace(fix, steps=(APPLY, *fix.steps)) if deletes_pods else fix
+    return replace(fix, steps=(APPLY_MANIFESTS_STEP, *fix.steps)) if deletes_pods else fix
 
 
 def corrected_values(
@@ -130,7 +138,7 @@ def _fix_for_refused_field(
     facts: RefusedChange, name: ObjectName, search: OriginSearch | None
 ) -> Candidate | None:
     """Return the fix for a refused field: a simulated workaround, or else a manual step, if any."""
-    return way_out(facts.refused, search.workarounds.get(name) if search else None)
+    return fix_for_refused_field(facts.refused, search.workarounds.get(name) if search else None)
 
 
 def _with_present_ready_count(fix: Fix, name: ObjectName, applied: SimulatedApply) -> Fix:
@@ -139,7 +147,7 @@ def _with_present_ready_count(fix: Fix, name: ObjectName, applied: SimulatedAppl
     A fix is simulated from the point at which the change got stuck, but its reader starts from the
     cluster before the change.
     """
-    target = applied.by_name.get(name)
+    target = applied.targets_by_name.get(name)
     outcome = fix.outcome
     if outcome is None or target is None or not isinstance(target.before, Workload):
         return fix

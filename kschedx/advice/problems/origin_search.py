@@ -16,7 +16,7 @@ from kschedx.base.record import Record, cached_property, field
 from kschedx.model.cluster.references import ObjectName
 
 if TYPE_CHECKING:
-    from kschedx.advice.trials.outcomes import Outcomes
+    from kschedx.advice.trials.outcomes import OutcomeSimulator
     from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 
 
@@ -25,7 +25,7 @@ class OriginSearch(Record, dict=True, eq=False):
 
     applied: SimulatedApply | None = None
     """The simulated apply of the manifests; None if the change is a script of commands."""
-    _outcomes: dict[int, Outcomes] = field(default_factory=dict)
+    _outcomes: dict[int, OutcomeSimulator] = field(default_factory=dict)
     """The results of `outcomes`, by the `id` of the phase."""
 
     @cached_property
@@ -33,7 +33,7 @@ class OriginSearch(Record, dict=True, eq=False):
         """For each refused object, a fix with the commands after which the API server takes it."""
         return workarounds_in(self.applied.plan, self.applied.control_plane) if self.applied else {}
 
-    def outcomes(self, phase: SimulatedApply) -> Outcomes:
+    def outcomes(self, phase: SimulatedApply) -> OutcomeSimulator:
         """Return the object that simulates fixes for one phase of the apply.
 
         A phase is what is applied together: all manifests, a group of hooks, or one stage.

@@ -20,22 +20,22 @@ from kschedx.advice.kubectl import checks
 from kschedx.advice.order import sort_key
 from kschedx.advice.problems.edit_problem import EditProblem
 from kschedx.advice.problems.pod_incident import PodIncident
-from kschedx.advice.problems.temptations import temptations
-from kschedx.advice.remedies.autoscaler.remedy import with_note_on_pool
-from kschedx.advice.remedies.diagnosis_steps.common_steps import last_check
+from kschedx.advice.problems.temptations import data_loss_warnings
+from kschedx.advice.remedies.autoscaler.remedy import adapt_to_autoscaler
+from kschedx.advice.remedies.diagnosis_steps.common_steps import fallback_check
 from kschedx.advice.remedies.diagnosis_steps.proposals import proposals_for
-from kschedx.advice.remedies.diagnosis_steps.unknown_fields import steps_without_proof
-from kschedx.advice.remedies.node_search.remedy import hints_for, is_searched
+from kschedx.advice.remedies.diagnosis_steps.unknown_fields import steps_for_incomplete_input
+from kschedx.advice.remedies.node_search.remedy import can_search_edits, hints_for
 from kschedx.advice.remedies.node_search.search import solve_pod_further
-from kschedx.advice.remedies.recreate_job import new_job
+from kschedx.advice.remedies.recreate_job import propose_recreating_job
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.repetition import Repetition
 from kschedx.advice.rules import FIX_RULES
-from kschedx.advice.trials.culprit import KEEPS_PLACE, keeps_place
+from kschedx.advice.trials.culprit import KEEPS_PLACE, outranks_displacers
 from kschedx.advice.trials.facts import ProblemFacts, is_in_rollout
-from kschedx.advice.trials.outcomes import Outcomes, shared_outcomes
+from kschedx.advice.trials.outcomes import OutcomeSimulator, shared_outcomes
 from kschedx.advice.trials.review import Review
-from kschedx.advice.wording.fixes import word_candidate, wording_for
+from kschedx.advice.wording.fixes import describe_candidate, wording_for
 from kschedx.base.record import cached_property, replace
 from kschedx.base.words import join_names
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
@@ -45,7 +45,7 @@ from kschedx.diagnosis.explain.situation import LACKS_A_NODE
 from kschedx.diagnosis.rows.evictions import eviction_rows
 from kschedx.diagnosis.rows.row import Row
 from kschedx.model.cluster.ownership import job_of_pod
-from kschedx.model.cluster.use import MEASURED
+from kschedx.model.cluster.use import MEASURED_RESOURCES
 from kschedx.replay.engine.scheduler import Scheduler
 
 _MAX_WARNINGS: Final = 2
@@ -55,21 +55,21 @@ _MAX_WARNINGS: Final = 2
 class PodProblem(EditProblem):
     """A pod that waits in the cluster, as `kschedx why` and `kschedx preempt` examine it."""
 
-    found: Investigation
+    investigation: Investigation
     """The pod's diagnosis, with the evidence for it."""
     scheduler: Scheduler
     all_fixes: bool = False
     """Whether the user has asked for the longer search of --all-fixes."""
     only_shown: bool = False
     """Whether the search may skip the fixes that would get no place on the card."""
-    asked: Candidate | None = None
+    priority_fix: Candidate | None = None
     """The fix that gives the pod the priority which `preempt` has simulated; None for `why`."""
     names_victims: bool = False
     """Whether each fix names all pods that it evicts.
 
     That is needed if the answer does not already list the pods that are evicted without a fix.
     """
-    is_second: bool = False
+    is_second_cause: bool = False
     """Whether this problem is the second of two causes that keep the pod Pending.
 
     Its fixes are not simulated, because the first cause would defeat them all.
@@ -77,17 +77,17 @@ class PodProblem(EditProblem):
 
     @property
     def evidence(self) -> Evidence:
-        return self.found.evidence
+        return self.investigation.evidence
 
     @property
-    def outcomes(self) -> Outcomes | None:
+    def outcomes(self) -> OutcomeSimulator | None:
         """The simulator that tells how far the workload gets with edits; None if there is none."""
-        waiting = self.evidence.waiting
-        return shared_outcomes(waiting) if waiting and not self.is_second else None
+        waiting = self.evidence.waiting_simulations
+        return shared_outcomes(waiting) if waiting and not self.is_second_cause else None
 
     @property
     def diagnosis(self) -> Diagnosis:
-        return self.found.diagnosis
+        return self.investigation.diagnosis
 
     @cached_property
     def facts(self) -> ProblemFacts:
@@ -97,15 +97,17 @@ class PodProblem(EditProblem):
             pod=evidence.pod,
             evidence=evidence,
             workload=evidence.template_owner or job_of_pod(evidence.pod, evidence.snapshot),
-            culprit=self.found.culprit if self.outcomes else None,
-            investigation=self.found,
+            culprit=self.investigation.culprit if self.outcomes else None,
+            investigation=self.investigation,
             has_outdated_template=bool(
-                evidence.what_if.outdated or new_job(evidence, self.scheduler)
+                evidence.what_if.outdated or propose_recreating_job(evidence, self.scheduler)
             ),
-            ends_by_waiting=self._waiting_suffices and not self.asked,
+            ends_by_waiting=self._waiting_suffices and not self.priority_fix,
             can_be_repeated=is_in_rollout(evidence.template_owner, evidence.snapshot),
             waits_for_old_pods=bool(evidence.what_if.deadlock),
-            asked_priority=cast("RaisePriority", self.asked.edits[0]) if self.asked else None,
+            asked_priority=cast("RaisePriority", self.priority_fix.edits[0])
+            if self.priority_fix
+            else None,
         )
 
     @cached_property
@@ -119,41 +121,46 @@ class PodProblem(EditProblem):
         candidates = incident.solve()
         yield from (fix for fix in candidates if fix.harm)
         harmless = [fix for fix in candidates if not fix.harm]
-        if self.asked:
+        if self.priority_fix:
             # The priority that was asked about replaces any other fix with that kind of edit.
-            asked_code = self.asked.codes[0]
-            harmless = [self.asked, *(fix for fix in harmless if asked_code not in fix.codes)]
+            asked_code = self.priority_fix.codes[0]
+            harmless = [
+                self.priority_fix,
+                *(fix for fix in harmless if asked_code not in fix.codes),
+            ]
 
         accepted = list(filter(review.would_show, harmless)) or harmless
         best = min(accepted, key=lambda fix: sort_key(fix, self.facts), default=None)
         for candidate in harmless:
             yield candidate
             # If even the best fix is not enough, the pod may have a second cause.
-            if candidate is best and not (candidate.complete or self.is_second):
+            if candidate is best and not (candidate.complete or self.is_second_cause):
                 yield from self._fix_for_second_cause()
 
         # Fields that the snapshot lacks may leave the fixes in doubt.
-        if self.evidence.snapshot.unknown and (harmless or is_searched(incident)):
+        if self.evidence.snapshot.unknown and (harmless or can_search_edits(incident)):
             simulated = list(map(self.simulate, harmless))
-            yield from map(Candidate.of_manual_step, steps_without_proof(simulated, self.evidence))
+            yield from map(
+                Candidate.of_manual_step, steps_for_incomplete_input(simulated, self.evidence)
+            )
 
     def propose_more(self, review: Review, known: Sequence[Candidate]) -> list[Candidate]:
         incident = self._incident(review)
-        if not (self.all_fixes and is_searched(incident)):
+        if not (self.all_fixes and can_search_edits(incident)):
             return []
         simulated = [fix for fix in known if not fix.manual_step]
-        hints = hints_for(incident, self.found)
+        hints = hints_for(incident, self.investigation)
         further = solve_pod_further(self.evidence, self.scheduler, hints, review, simulated)
-        return [with_note_on_pool(fix, self.evidence.scale_up) for fix in further]
+        return [adapt_to_autoscaler(fix, self.evidence.scale_up) for fix in further]
 
     @property
     def is_searched(self) -> bool:
         """Whether the pod has no node, and edits can be tested by scheduling it again."""
-        return is_searched(self._incident(Review()))
+        return can_search_edits(self._incident(Review()))
 
     def _incident(self, review: Review) -> PodIncident:
         """Return the pod's trouble in the form in which the remedies get it."""
-        incident = PodIncident(self.found, self.scheduler, self.outcomes, review)
+        incident = PodIncident(self.investigation, self.scheduler, self.outcomes, review)
         incident.wants_details = not self.only_shown
         incident.waiting_is_enough = self._waiting_suffices
         return incident
@@ -162,13 +169,17 @@ class PodProblem(EditProblem):
         return self.outcomes.repeat(candidate.edits, self.evidence.pod) if self.outcomes else None
 
     def word(self, candidate: Candidate) -> Fix:
-        if self.asked and candidate.edits == self.asked.edits:
-            return word_candidate(candidate, wording_for(self.evidence.pod, self.evidence.cluster))
-        if keeps_place(candidate, self.facts):
+        if self.priority_fix and candidate.edits == self.priority_fix.edits:
+            return describe_candidate(
+                candidate, wording_for(self.evidence.pod, self.evidence.cluster)
+            )
+        if outranks_displacers(candidate, self.facts):
             candidate = candidate.with_rows(KEEPS_PLACE)
         if self.names_victims and candidate.outcome and not candidate.harm:
             candidate = candidate.with_rows(*eviction_rows(candidate.outcome, self.wording))
-        return word_candidate(candidate.with_rows(*self._usage_check_rows(candidate)), self.wording)
+        return describe_candidate(
+            candidate.with_rows(*self._usage_check_rows(candidate)), self.wording
+        )
 
     def with_remarks(self, fixes: Fixes) -> Fixes:
         """Add the "Do not ..." warnings, unless a fix contradicts them or the advice is to wait."""
@@ -180,10 +191,12 @@ class PodProblem(EditProblem):
             for fix in harmful
             if fix.edits not in offered and removed_pods.isdisjoint(_deleted_pods(fix))
         ]
-        fixes = replace(fixes, shows_all=self.all_fixes).or_check(last_check(self.evidence))
+        fixes = replace(fixes, shows_all=self.all_fixes).with_check_if_empty(
+            fallback_check(self.evidence)
+        )
         if any(fix.remedy_kind is RemedyKind.WAIT for fix in fixes.items):
             return replace(fixes, avoid=tuple(fix.with_description("") for fix in avoid))
-        tempting = temptations(self.evidence.pod, self.evidence.cluster, fixes.items)
+        tempting = data_loss_warnings(self.evidence.pod, self.evidence.cluster, fixes.items)
         return replace(fixes, avoid=tuple(avoid), tempting=tuple(tempting))
 
     def _fix_for_second_cause(self) -> Iterator[Candidate]:
@@ -191,13 +204,13 @@ class PodProblem(EditProblem):
 
         For a pod that the scheduler skips, as with a gate, that is what it would find if it tried.
         """
-        second = self.found.second
+        second = self.investigation.second_cause
         evidence = self.evidence.if_tried if self.diagnosis.shows_if_tried else None
         if second is not None:
             evidence = second.evidence
         if evidence is None or evidence.situation not in LACKS_A_NODE:
             return
-        problem = PodProblem(investigate(evidence), self.scheduler, is_second=True)
+        problem = PodProblem(investigate(evidence), self.scheduler, is_second_cause=True)
         candidates = problem.propose(Review(FIX_RULES, problem.facts))
         harmless = [fix for fix in candidates if not fix.harm]
         if best := min(harmless, key=lambda fix: sort_key(fix, problem.facts), default=None):
@@ -212,7 +225,7 @@ class PodProblem(EditProblem):
         measure.
         """
         cuts = (edit for edit in fix.edits if isinstance(edit, LowerRequest) and edit.proviso)
-        resources = sorted({edit.resource for edit in cuts}.intersection(MEASURED))
+        resources = sorted({edit.resource for edit in cuts}.intersection(MEASURED_RESOURCES))
         if resources and fix.outcome and fix.outcome.ready_before:
             check = checks.peak_use(
                 self.evidence.pod, join_names(resources), self.evidence.snapshot
@@ -223,7 +236,8 @@ class PodProblem(EditProblem):
     def _waiting_suffices(self) -> bool:
         """Whether the advice is to wait, and that gets all pods a node without an eviction."""
         advises_waiting = any(
-            step.remedy is RemedyKind.WAIT for step in proposals_for(self.found).manual_steps
+            step.remedy is RemedyKind.WAIT
+            for step in proposals_for(self.investigation).manual_steps
         )
         outcome = self.evidence.waiting_outcome if advises_waiting else None
         return outcome is not None and outcome.reaches_goal and not outcome.harm.most

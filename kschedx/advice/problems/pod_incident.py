@@ -12,13 +12,13 @@ from typing import Final
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import Edit, Edits, PodEdit, are_supported
 from kschedx.advice.harm import forbidden_reason
-from kschedx.advice.remedies.autoscaler.pools import is_up_to
-from kschedx.advice.remedies.autoscaler.remedy import with_note_on_pool
+from kschedx.advice.remedies.autoscaler.pools import adds_autoscaled_node
+from kschedx.advice.remedies.autoscaler.remedy import adapt_to_autoscaler
 from kschedx.advice.remedies.diagnosis_steps.table import proposer_for
 from kschedx.advice.remedies.table import remedies
 from kschedx.advice.trials.fix_rule import DOES_NOT_HELP
 from kschedx.advice.trials.incident import Incident, Proposal, add_to_fixes
-from kschedx.advice.trials.outcomes import Outcomes
+from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.review import Review
 from kschedx.advice.trials.search import Trial
 from kschedx.base.record import cached_property, replace
@@ -28,7 +28,7 @@ from kschedx.model.cluster.ownership import job_of_pod
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.autoscalers.autoscaler import Autoscaler
 from kschedx.replay.engine.scheduler import Scheduler
-from kschedx.replay.simulate.experiment import Wanted
+from kschedx.replay.simulate.experiment import WantedOutcome
 from kschedx.replay.simulate.outcome import Outcome
 
 _MAX_COPIES: Final = 1000
@@ -42,7 +42,7 @@ class PodIncident(Incident):
         self,
         investigation: Investigation,
         scheduler: Scheduler,
-        outcomes: Outcomes | None,
+        outcomes: OutcomeSimulator | None,
         review: Review,
     ) -> None:
         self._evidence = investigation.evidence
@@ -78,7 +78,7 @@ class PodIncident(Incident):
         placement = self._evidence.placement
         return placement is not None and bool(placement.volumes)
 
-    def outcome(self, edits: Edits, wanted: Wanted = Wanted.ANY) -> Outcome | None:
+    def outcome(self, edits: Edits, wanted: WantedOutcome = WantedOutcome.ANY) -> Outcome | None:
         return self.outcomes.of(edits, self.pod, wanted) if self.outcomes else None
 
     def tested(self, candidate: Candidate) -> Candidate:
@@ -152,7 +152,7 @@ class PodIncident(Incident):
         # to blame is harmless, even if that edit does harm otherwise.
         comparable = (fix for fix in self.fixes if bool(fix.harm) == bool(candidate.harm))
         if all(candidate.edits != fix.edits for fix in comparable):
-            add_to_fixes(with_note_on_pool(candidate, self._evidence.scale_up), self.fixes)
+            add_to_fixes(adapt_to_autoscaler(candidate, self._evidence.scale_up), self.fixes)
 
 
 class NewPodIncident(PodIncident):
@@ -172,7 +172,9 @@ class NewPodIncident(PodIncident):
 
     def can_make(self, edit: Edit) -> bool:
         # The user cannot add nodes by hand to a group that an autoscaler manages.
-        if self._autoscaler and is_up_to(self._autoscaler, edit, self.cluster_with_all_pods):
+        if self._autoscaler and adds_autoscaled_node(
+            self._autoscaler, edit, self.cluster_with_all_pods
+        ):
             return False
         # What admission adds to the pod is not in the template, and would be added again.
         if isinstance(edit, PodEdit) and changes_additions(self.pod, edit.apply_to_pod(self.pod)):
@@ -184,7 +186,7 @@ class NewPodIncident(PodIncident):
     @cached_property
     def _autoscaler(self) -> Autoscaler | None:
         autoscaling = self.outcomes.control_plane.autoscaling if self.outcomes else None
-        return autoscaling.of(self.cluster_with_all_pods) if autoscaling else None
+        return autoscaling.model_for(self.cluster_with_all_pods) if autoscaling else None
 
     def _keep(self, candidate: Candidate) -> None:
         # The pod and its claims do not exist yet, so there is nothing to wait for or to look at.

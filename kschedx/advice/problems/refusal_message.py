@@ -8,7 +8,10 @@ the change anyway.
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.pipeline import advise
 from kschedx.advice.problems.corrected import RefusedFieldProblem
-from kschedx.advice.remedies.corrections.refused_fields import may_keep_old_value, way_out
+from kschedx.advice.remedies.corrections.refused_fields import (
+    fix_for_refused_field,
+    may_keep_old_value,
+)
 from kschedx.model.api.validation import InvalidField
 
 
@@ -19,7 +22,7 @@ def refusal_message(refused: InvalidField, fix: Candidate | None = None) -> str:
     is used. Without either, the message has only the reason.
     """
     reason = f"the API server refuses it: {refused.message}"
-    fix = fix or way_out(refused, None)
+    fix = fix or fix_for_refused_field(refused, None)
     if fix is None:
         return reason
 

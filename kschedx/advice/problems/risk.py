@@ -19,28 +19,28 @@ from kschedx.advice.edits.rollback import CorrectChange
 from kschedx.advice.fix import Fix, Fixes
 from kschedx.advice.pipeline import AdviceProblem, ManualProblem, advise
 from kschedx.advice.problems.change_fixes import ChangeFixes
-from kschedx.advice.problems.change_incident import has_remedies, solve
-from kschedx.advice.problems.same_cause import by_cause
+from kschedx.advice.problems.change_incident import has_remedies, solve_goal
+from kschedx.advice.problems.same_cause import merge_goals_by_cause
 from kschedx.advice.problems.tried_fix import TriedFix
-from kschedx.advice.remedies.drains.manual import manual_fixes
+from kschedx.advice.remedies.drains.manual import last_resort_fixes
 from kschedx.advice.remedies.drains.remedy import advice_for_drain
-from kschedx.advice.remedies.manifest_steps import steps_for
+from kschedx.advice.remedies.manifest_steps import manual_fixes_for_origin
 from kschedx.advice.remedies.new_nodes.room_for_change import later_obstacle
 from kschedx.advice.remedies.repair_failed_nodes import (
     advice_for_failure,
 )
 from kschedx.advice.remedies.rollout_steps import (
     advice_for_rollout,
-    rollback_of,
-    steps_to_go_on,
+    rollback_for_stuck_rollout,
+    steps_to_continue_rollout,
 )
 from kschedx.advice.repetition import Repetition
-from kschedx.advice.trials.culprit import KEEPS_PLACE, keeps_place
+from kschedx.advice.trials.culprit import KEEPS_PLACE, outranks_displacers
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.goal import Goal
 from kschedx.advice.trials.review import Review
 from kschedx.advice.trials.search import Trial
-from kschedx.advice.wording.fixes import word_candidate, wording_for
+from kschedx.advice.wording.fixes import describe_candidate, wording_for
 from kschedx.base.record import cached_property, field, replace
 from kschedx.base.work import Allowance, SearchKind
 from kschedx.changes.detection.detectors.availability import preemptors_of
@@ -71,8 +71,8 @@ class RiskProblem(AdviceProblem):
     """The goals to try, in order."""
     result: ChangeResult | None = None
     """The assessment of the whole change; None if only a part of it was simulated."""
-    of_origin: Callable[[RiskOrigin], AdviceProblem] = lambda origin: ManualProblem(
-        steps_for(origin)
+    make_origin_problem: Callable[[RiskOrigin], AdviceProblem] = lambda origin: ManualProblem(
+        manual_fixes_for_origin(origin)
     )
     """The function that builds the problem of the risk's origin: the object that causes it.
 
@@ -117,8 +117,8 @@ class RiskProblem(AdviceProblem):
         fallbacks: list[Candidate] = []
         # The block ends early if it uses up its allowance of work.
         with Allowance(SearchKind.FIXES):
-            for goal in islice(by_cause(self.goals), _MAX_GOALS):
-                review.problem = replace(_facts_of(goal), workload=goal.item())
+            for goal in islice(merge_goals_by_cause(self.goals), _MAX_GOALS):
+                review.problem = replace(_facts_of(goal), workload=goal.workload_after())
                 candidates = self._candidates_for_goal(goal, review)
                 if all(fix.harm for fix in candidates):
                     fallbacks = fallbacks or candidates  # they become "Do not ..." warnings
@@ -135,7 +135,7 @@ class RiskProblem(AdviceProblem):
     def _candidates_for_goal(self, goal: Goal, review: Review) -> list[Candidate]:
         """Return what the search finds for one goal, with the steps that are not simulated."""
         self._searched_goals.append(goal)
-        solved = solve(goal, review)
+        solved = solve_goal(goal, review)
         stuck = goal.rollout
         harmless = [self._add_steps_and_costs(fix, goal) for fix in solved if not fix.harm]
         if stuck is not None:
@@ -147,16 +147,16 @@ class RiskProblem(AdviceProblem):
                 for rollout in rollouts
             )
             if can_roll_back:
-                harmless += rollback_of(stuck)
+                harmless += rollback_for_stuck_rollout(stuck)
         return [*advice_for_drain(goal, harmless), *(fix for fix in solved if fix.harm)]
 
     def _add_steps_and_costs(self, candidate: Candidate, goal: Goal) -> Candidate:
         """Return a simulated candidate with its steps and costs, and remember its simulation."""
         if not candidate.replayed:
             return candidate
-        latest_by_edits = {tried.trial.edits: tried for tried in goal.tried.values()}
+        latest_by_edits = {tried.trial.edits: tried for tried in goal.simulated_trials.values()}
         self._tried[candidate.edits] = TriedFix(latest_by_edits[candidate.edits])
-        return self._tried[candidate.edits].priced(candidate)
+        return self._tried[candidate.edits].with_steps_and_costs(candidate)
 
     def _fallback_candidates(self, review: Review) -> Iterator[Candidate]:
         """Yield what a person can do about a risk that no edit removes."""
@@ -164,13 +164,13 @@ class RiskProblem(AdviceProblem):
             return
         if self.risk is result.assessment.risks[0]:
             if result.rollouts:
-                yield from steps_to_go_on(result.rollouts[0].stuck)
+                yield from steps_to_continue_rollout(result.rollouts[0].stuck)
             if result.drain and not result.drain.blockers:
-                yield from manual_fixes(result.drain.worst, result.drain.run)
+                yield from last_resort_fixes(result.drain.worst, result.drain.run)
         yield from advice_for_failure(self.risk, result.worst.world)
         # An origin that is a claim is left out: its steps are about editing the claim's manifest.
         if self.risk.origin and self.risk.origin.object.kind != PersistentVolumeClaim.kind_name:
-            problem = self.of_origin(self.risk.origin)
+            problem = self.make_origin_problem(self.risk.origin)
             if problem.facts.pod is not None:
                 review.problem = problem.facts
             for candidate in problem.propose(review):
@@ -192,10 +192,10 @@ class RiskProblem(AdviceProblem):
         trial = self._trial_of(candidate)
         return trial.repeat() if trial else None
 
-    def holds(self, candidate: Candidate, place: int) -> bool:
+    def works_in_all_orders(self, candidate: Candidate, place: int) -> bool:
         """Return whether a fix works in all orders of events. Only shown fixes are tested."""
         trial = self._trial_of(candidate)
-        if trial is None or not candidate.complete or place >= trial.tried.goal.wanted:
+        if trial is None or not candidate.complete or place >= trial.tried.goal.shown_fix_count:
             return True
         return trial.tried.holds_in_all_orders
 
@@ -206,15 +206,15 @@ class RiskProblem(AdviceProblem):
             goal = self._searched_goals[0]
             # For a rollout, names omit the pod's namespace. Otherwise they are written in full.
             wording = wording_for(goal.pod(), goal.cluster, None if goal.rollout else "")
-            return word_candidate(candidate, wording)
+            return describe_candidate(candidate, wording)
         trial = self._trial_of(candidate)
         if trial is None:
             if candidate.context:
-                return word_candidate(candidate, candidate.context)
+                return describe_candidate(candidate, candidate.context)
             return Fix.of(candidate)
-        if keeps_place(candidate, self.facts):
+        if outranks_displacers(candidate, self.facts):
             candidate = candidate.with_rows(KEEPS_PLACE)
-        return trial.worded(candidate)
+        return trial.describe_fix(candidate)
 
     def with_remarks(self, fixes: Fixes) -> ChangeFixes:
         """Add what the trials have shown about a rollout or a drain that is stuck."""
@@ -231,7 +231,7 @@ class RiskProblem(AdviceProblem):
         return replace(
             change_fixes,
             avoid=tuple(fix for fix in fixes.avoid if goal.drain or fix.codes not in helping_codes),
-            is_for_stop=bool(goal.rollout or goal.drain),
+            is_for_stuck_change=bool(goal.rollout or goal.drain),
             runs={edits: rollout.run for edits, rollout in rollouts.items() if rollout},
             failed=tuple(
                 failed for codes, failed in failures.items() if codes not in helping_codes
@@ -256,11 +256,11 @@ def _facts_of(goal: Goal) -> ProblemFacts:
             cluster=goal.cluster, pod=evidence.pod if evidence else None, can_be_repeated=True
         )
     stuck = goal.rollout
-    stored = goal.stored()
+    stored = goal.workload_before()
     facts = ProblemFacts(
         cluster=goal.cluster,
         can_be_repeated=True,
-        before_change=stored.template if stored else None,
+        template_before_change=stored.template if stored else None,
         is_new_workload=stored is None and goal.owner in goal.run.world.subjects,
         exceeds_quota=any(
             isinstance(refusal, QuotaRefusal) for refusal in goal.without_edits.refusals
@@ -276,9 +276,9 @@ def _facts_of(goal: Goal) -> ProblemFacts:
     return replace(
         facts,
         pod=pending.pod if pending else stuck.pod,
-        evidence=stuck.pending.evidence if stuck.pending else None,
+        evidence=stuck.pending_investigation.evidence if stuck.pending_investigation else None,
         culprit=_culprit_of(stuck),
-        waits_for_old_pods=bool(stuck.worst.old) and not stuck.run.thieves,
+        waits_for_old_pods=bool(stuck.worst.old_pods) and not stuck.run.thieves,
     )
 
 
@@ -299,7 +299,7 @@ def _culprit_of(stuck: StuckRollout) -> Culprit | None:
 def first_fix(result: ChangeResult, risk: Risk) -> Fix | None:
     """Return the best fix for one risk of a change; None if there is none."""
     goals = (goal for goal in goals_of(result, wants_all=False) if goal.risk.key == risk.key)
-    problem = RiskProblem(risk, [replace(goal, wanted=1) for goal in goals], result)
+    problem = RiskProblem(risk, [replace(goal, shown_fix_count=1) for goal in goals], result)
     return next(iter(advise(problem).items), None)
 
 
@@ -313,7 +313,7 @@ def goals_of(result: ChangeResult, *, wants_all: bool) -> Iterator[Goal]:
     drain = result.drain
     other_orders = [run.world.choices for run in result.runs[1:MAX_RUNS] if run is not result.worst]
     make_goal = partial(
-        Goal, options=result.options, known=risks, orders=other_orders, wants_all=wants_all
+        Goal, options=result.options, known_risks=risks, orders=other_orders, wants_all=wants_all
     )
     adds_too_many_pods = any(
         effect.is_subject and effect.wanted - effect.before > MAX_PODS_PER_CONTROLLER
@@ -344,7 +344,7 @@ def goals_of(result: ChangeResult, *, wants_all: bool) -> Iterator[Goal]:
         is_simulated = risk.origin is None or risk.origin.about == NEXT_ROLLOUT
         # A risk with a `part` comes from the analysis of a drain or rollout, as handled above.
         if has_owner and is_simulated and has_remedies(risk.code) and not risk.part:
-            run = result.run_with(risk)
+            run = result.worst_run_for(risk)
             has_restarts = risk.code is RiskCode.NO_RESTART and run is result.worst
             yield make_goal(risk, run, result=result if has_restarts else None)
 

@@ -1,15 +1,15 @@
 """Groups the workloads that a change puts at risk by cause, so that one fix serves them all.
 
 For example, a new taint keeps the next pods of five Deployments off their nodes. Each Deployment
-has a `Goal`: to remove its risk. `by_cause` merges the five goals into one, and `for_all` describes
-one fix for all five workloads.
+has a `Goal`: to remove its risk. `merge_goals_by_cause` merges the five goals into one, and
+`joint_fix` describes one fix for all five workloads.
 """
 
 from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.advice.fix import Fix
-from kschedx.advice.trials.goal import Goal, Tried
+from kschedx.advice.trials.goal import Goal, SimulatedTrial
 from kschedx.advice.wording.joint_fixes import with_parts, with_result_row
 from kschedx.base.record import replace
 from kschedx.base.words import inflect, join_few_names
@@ -26,8 +26,8 @@ A bystander is a workload that the change puts at risk without writing it. There
 """
 
 
-def by_cause(goals: Sequence[Goal]) -> Iterator[Goal]:
-    """Yield one goal for each cause, with the other goals of that cause in its field `alike`.
+def merge_goals_by_cause(goals: Sequence[Goal]) -> Iterator[Goal]:
+    """Yield one goal for each cause, with the other goals of that cause in `same_cause_goals`.
 
     Goals are not merged if their fix would patch too many bystanders.
     """
@@ -39,7 +39,7 @@ def by_cause(goals: Sequence[Goal]) -> Iterator[Goal]:
         if alike and bystander_count <= _MAX_EDITED_BYSTANDERS:
             merged_ids = {id(other) for other in alike}
             remaining = [other for other in remaining if id(other) not in merged_ids]
-            goal = replace(goal, alike=alike)
+            goal = replace(goal, same_cause_goals=alike)
         yield goal
 
 
@@ -65,11 +65,13 @@ def _has_same_cause(goal: Goal, other: Goal) -> bool:
 
 def _cause_key(stuck: StuckRollout) -> tuple[object, ...]:
     """Return a key for why a rollout is stuck: the codes of its diagnosis and its refusals."""
-    diagnosis_code = stuck.pending.diagnosis.code if stuck.pending else None
+    diagnosis_code = (
+        stuck.pending_investigation.diagnosis.code if stuck.pending_investigation else None
+    )
     return diagnosis_code, *(refusal.code for refusal in stuck.run.refusals)
 
 
-def for_all(fix: Fix, parts: Sequence[Fix], tried: Tried) -> Fix:
+def joint_fix(fix: Fix, parts: Sequence[Fix], tried: SimulatedTrial) -> Fix:
     """Return one fix for all workloads with the same cause, which says what it does for them.
 
     `fix` is for the first workload, and `parts` has the same fix for each other one that is
@@ -84,4 +86,6 @@ def for_all(fix: Fix, parts: Sequence[Fix], tried: Tried) -> Fix:
         rollout_count = len(tried.same_cause_results) + 1
         fix = with_result_row(fix, f"{both_or_all(rollout_count)} rollouts complete")
     edited = tried.goal.edits_of_others(tried.trial)
-    return with_parts(fix, parts, [goal.name for goal in tried.goal.alike if goal.owner in edited])
+    return with_parts(
+        fix, parts, [goal.name for goal in tried.goal.same_cause_goals if goal.owner in edited]
+    )

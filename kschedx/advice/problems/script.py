@@ -19,11 +19,14 @@ from kschedx.advice.problems.origin_search import OriginSearch
 from kschedx.advice.problems.risk import RiskProblem
 from kschedx.advice.remedies.corrections.blame import CorrectableChange
 from kschedx.advice.remedies.corrections.change_parts import script_parts
-from kschedx.advice.remedies.corrections.corrected import Corrected
-from kschedx.advice.remedies.corrections.refused_fields import as_one_fix, refusals_with_fixes
+from kschedx.advice.remedies.corrections.corrected import CorrectionResult
+from kschedx.advice.remedies.corrections.refused_fields import (
+    combine_workarounds,
+    refusals_with_fixes,
+)
 from kschedx.advice.remedies.corrections.search import corrections_for, may_be_corrected
 from kschedx.advice.remedies.corrections.wording import blame_rows
-from kschedx.advice.remedies.manifest_steps import steps_for
+from kschedx.advice.remedies.manifest_steps import manual_fixes_for_origin
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
@@ -51,7 +54,7 @@ def script_fixes(result: ChangeResult, run: SimulatedScript, *, wants_all: bool)
     search also for the fixes that only --details shows.
     """
     script = run.scenario.with_step(ends_with=None)
-    options = replace(result.options, undo=False, explains=0)
+    options = replace(result.options, undo=False, max_explained_losses=0)
 
     def reassess(corrections: Sequence[FieldCorrection], in_all_orders: bool) -> ChangeResult:  # noqa: FBT001
         scenario = script.with_step(corrections=corrections)
@@ -60,16 +63,17 @@ def script_fixes(result: ChangeResult, run: SimulatedScript, *, wants_all: bool)
     change = CorrectableChange(result, script_parts(run), reassess)
     issues = result.assessment.issues
     correctable = [issue for issue in issues if may_be_corrected(issue)]
-    corrected = _find_corrections(change, correctable[0]) if correctable else Corrected()
+    corrected = _find_corrections(change, correctable[0]) if correctable else CorrectionResult()
     corrected = _with_workarounds(corrected, run)
 
     problem: AdviceProblem = ManualProblem(())
     if result.assessment.risks:
         problem = replace(
-            RiskProblem.of_change(result, wants_all=wants_all), of_origin=_problem_of_origin
+            RiskProblem.of_change(result, wants_all=wants_all),
+            make_origin_problem=_problem_of_origin,
         )
     problem = CorrectedProblem(problem, corrected)
-    if all(command.program == "helm" for command in run.commands if command.may_change):
+    if all(command.program == "helm" for command in run.commands if command.may_change_cluster):
         # Helm would undo a patch, so the fixes must become arguments of the command.
         from kschedx.advice.problems.helm_values import HelmProblem
 
@@ -80,17 +84,19 @@ def script_fixes(result: ChangeResult, run: SimulatedScript, *, wants_all: bool)
     return replace(
         ChangeFixes.of(advise(problem)),
         blamed=corrected.blamed,
-        rows=tuple(blame_rows(corrected.blamed, leading_workload, has_lines=run.has_lines)),
+        rows=tuple(blame_rows(corrected.blamed, leading_workload, has_lines=run.has_several_lines)),
     )
 
 
-def _find_corrections(change: CorrectableChange, issue: Issue) -> Corrected:
+def _find_corrections(change: CorrectableChange, issue: Issue) -> CorrectionResult:
     """Return the changes of the script that remove an issue."""
     if not is_namespace_loss(issue):
         return corrections_for(change, issue)
     # The steps that keep a namespace are known, and need no search.
-    steps = steps_for(origin_of(issue))
-    return Corrected(first=tuple(replace(step, keeps_purpose=True) for step in steps))
+    steps = manual_fixes_for_origin(origin_of(issue))
+    return CorrectionResult(
+        mistake_fixes=tuple(replace(step, keeps_purpose=True) for step in steps)
+    )
 
 
 def _problem_of_origin(origin: RiskOrigin) -> AdviceProblem:
@@ -98,15 +104,15 @@ def _problem_of_origin(origin: RiskOrigin) -> AdviceProblem:
     return problem_for_author(origin, OriginSearch())
 
 
-def _with_workarounds(corrected: Corrected, run: SimulatedScript) -> Corrected:
+def _with_workarounds(corrected: CorrectionResult, run: SimulatedScript) -> CorrectionResult:
     """Put first the workarounds, which make a refused change as it is written.
 
     They are left out if the script has a slip, such as a typo: nobody wants that change as it is.
     """
-    if corrected.is_slip:
+    if corrected.corrects_typo:
         return corrected
     workarounds = (replace(fix, keeps_purpose=True) for fix in _workarounds(run))
-    return replace(corrected, first=(*workarounds, *corrected.first))
+    return replace(corrected, mistake_fixes=(*workarounds, *corrected.mistake_fixes))
 
 
 def _workarounds(run: SimulatedScript) -> Iterator[Candidate]:
@@ -115,18 +121,18 @@ def _workarounds(run: SimulatedScript) -> Iterator[Candidate]:
     The command's objects are treated as manifests, so that the search of `check` can be used.
     """
     # `run.ends` has the result of each command.
-    end = next((end for end in run.ends if end.request.refused), None)
+    end = next((end for end in run.ends if end.request.refused_writes), None)
     if end is None:
         return
-    refusals = (refusal for write in end.request.refused for refusal in write.refusals)
+    refusals = (refusal for write in end.request.refused_writes for refusal in write.refusals)
     if not any(refusal.has_workaround for refusal in refusals):
         return
 
-    items = [_manifest_of(write) for write in end.request.sent if not write.is_deletion]
+    items = [_manifest_of(write) for write in end.request.sent_writes if not write.is_deletion]
     text = json.dumps({"apiVersion": "v1", "kind": "List", "items": items}, default=str)
     plane = run.scenario.control_plane
     earlier_ends = takewhile(lambda other: other is not end, run.ends)
-    is_first_change = not any(earlier.changes for earlier in earlier_ends)
+    is_first_change = not any(earlier.has_changed_cluster for earlier in earlier_ends)
     cluster = run.scenario.snapshot if is_first_change else run.result.snapshot
     try:
         plan = plan_apply(ManifestChange(parse_manifests(text), prune=False), cluster, plane.server)
@@ -142,7 +148,7 @@ def _workarounds(run: SimulatedScript) -> Iterator[Candidate]:
     working = [fix for fix in fix_by_object.values() if fix.remedy_kind is not RemedyKind.ROLLBACK]
     if working:
         names = [name for name, fix in fix_by_object.items() if fix in working]
-        yield as_one_fix(working, names, is_whole=len(working) == len(fix_by_object))
+        yield combine_workarounds(working, names, is_whole=len(working) == len(fix_by_object))
 
 
 def _manifest_of(write: Write) -> dict[str, Any]:

@@ -15,19 +15,19 @@ from kschedx.advice.edits.edit import PodEdit, Wording, apply_all
 from kschedx.advice.edits.resources import LowerAmount
 from kschedx.advice.fix import Fix
 from kschedx.advice.problems.edit_problem import EditProblem
-from kschedx.advice.remedies.moves.plans import MAX_WAITING
+from kschedx.advice.remedies.moves.plans import MAX_PODS_TO_PLACE
 from kschedx.advice.remedies.moves.search import MoveSearch
 from kschedx.advice.remedies.new_nodes.counts import NodePlan, find_competitors, plan_nodes
 from kschedx.advice.remedies.new_nodes.models import node_copy_edits
 from kschedx.advice.remedy_kinds import RemedyKind, Side
-from kschedx.advice.trials.outcomes import Outcomes
+from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.review import Review
 from kschedx.advice.wording.fixes import wording_for
 from kschedx.base.record import cached_property, replace
 from kschedx.base.words import format_count
 from kschedx.base.work import MAX_EXTRA_WORK
 from kschedx.diagnosis.rows.evictions import eviction_rows
-from kschedx.diagnosis.rows.outcomes import scheduled_pods
+from kschedx.diagnosis.rows.outcomes import describe_scheduled_pods
 from kschedx.diagnosis.rows.row import Label, Row, result_row
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.pod_view import PodView
@@ -48,7 +48,7 @@ class SharedProblem(EditProblem):
     pods: Sequence[Pod]
     cluster: ClusterView
     scheduler: Scheduler
-    outcomes: Outcomes | None
+    outcomes: OutcomeSimulator | None
     """The simulator that tells how many pods get a node with some edits; None if there is none."""
     may_move: bool
     """Whether a fix may move running pods to other nodes."""
@@ -65,8 +65,8 @@ class SharedProblem(EditProblem):
             # If an existing pool can simply grow, skip the search for moves.
             if growth.complete and self.simulate(growth).remedy_kind is RemedyKind.GROW_POOL:
                 return
-        if self.may_move and len(views) <= MAX_WAITING:
-            moves = tuple(MoveSearch(views, self.cluster, self.scheduler).harmless.moves)
+        if self.may_move and len(views) <= MAX_PODS_TO_PLACE:
+            moves = tuple(MoveSearch(views, self.cluster, self.scheduler).harmless_plan.moves)
             if moves:
                 yield self._with_outcome(Candidate(moves))
 
@@ -106,7 +106,9 @@ def _doubt_rows(plan: NodePlan, pods: Sequence[Pod]) -> Iterator[Row]:
         yield Row(Label.UNSURE, "such nodes may not suit all of these pods")
 
 
-def for_all_workloads(fix: Fix, pods: Sequence[Pod], outcomes: Outcomes | None) -> Fix | None:
+def for_all_workloads(
+    fix: Fix, pods: Sequence[Pod], outcomes: OutcomeSimulator | None
+) -> Fix | None:
     """Return the first workload's fix, with rows on what it does for `pods` of all workloads.
 
     A change of the cluster is made once, and a change of a placement rule in each workload. Return
@@ -123,7 +125,9 @@ def for_all_workloads(fix: Fix, pods: Sequence[Pod], outcomes: Outcomes | None) 
         isinstance(edit, PodEdit) and not isinstance(edit, LowerAmount) for edit in fix.edits
     )
     if only_edits_rules and all(new != old for new, old in zip(edited_pods, pods, strict=True)):
-        with_edited_pods = Outcomes(outcomes.control_plane, cluster.with_objects(edited_pods))
+        with_edited_pods = OutcomeSimulator(
+            outcomes.control_plane, cluster.with_objects(edited_pods)
+        )
         outcome = with_edited_pods.of_group((), edited_pods)
         prefix = "with the same change in each workload, "
     elif fix.remedy_kind.side is Side.CLUSTER and edited_pods == pods:
@@ -135,7 +139,7 @@ def for_all_workloads(fix: Fix, pods: Sequence[Pod], outcomes: Outcomes | None) 
         return None
 
     rows = (
-        result_row(f"{prefix}{scheduled_pods(outcome)}"),
+        result_row(f"{prefix}{describe_scheduled_pods(outcome)}"),
         *(dip.row for dip in fix.dips),
         *(Row(Label.HARM, text) for text in fix.drawbacks),
         *eviction_rows(outcome, Wording(cluster, "", pods[0])),

@@ -11,13 +11,13 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.cluster.claims import bound_volumes, is_own_claim, volume_node_affinity
+from kschedx.model.cluster.claims import bound_volumes, is_claim_named_after, volume_node_affinity
 from kschedx.model.cluster.ownership import pods_in_namespace, workload_kind
-from kschedx.model.cluster.unused_claims import is_unused
+from kschedx.model.cluster.unused_claims import is_volume_unused
 from kschedx.model.cluster.views import ClusterView
 
 
-def temptations(pod: Pod, cluster: ClusterView, fixes: Sequence[Fix]) -> Iterator[str]:
+def data_loss_warnings(pod: Pod, cluster: ClusterView, fixes: Sequence[Fix]) -> Iterator[str]:
     """Yield sentences of the form "Do not ...", the worst first. None contradicts the `fixes`."""
     if pod.key not in cluster.waiting:
         return
@@ -51,8 +51,8 @@ def _claim_warnings(pod: Pod, cluster: ClusterView) -> Iterator[str]:
     for key, volume in bound_volumes(pod, cluster.snapshot):
         claim = cluster.snapshot.all(PersistentVolumeClaim)[key]
         # Such a volume ties the pod to some nodes, or a StatefulSet would simply recreate it.
-        is_tempting = volume_node_affinity(volume) or is_own_claim(key, pod)
-        if not is_tempting or is_unused(claim, pod, cluster):
+        is_tempting = volume_node_affinity(volume) or is_claim_named_after(key, pod)
+        if not is_tempting or is_volume_unused(claim, pod, cluster):
             continue
         if volume.spec.persistent_volume_reclaim_policy == "Delete":
             yield f"Do not delete claim {claim.name}: its data would be lost."

@@ -1,9 +1,9 @@
 """Turns edits that have worked in a simulation of a planned change into a fix for the user.
 
-A `Goal` is to remove one risk of the change, such as a stuck rollout or a blocked drain. `Tried` is
-the change, simulated again with some edits. From that, `TriedFix` works out the user's steps, the
-costs and the text. Much depends on where an edit can be made: with a patch before the change, after
-the change, or only in the manifest that the user is about to apply.
+A `Goal` is to remove one risk of the change, such as a stuck rollout or a blocked drain.
+`SimulatedTrial` is the change, simulated again with some edits. From that, `TriedFix` works out the
+user's steps, the costs and the text. Much depends on where an edit can be made: with a patch before
+the change, after the change, or only in the manifest that the user is about to apply.
 """
 
 from __future__ import annotations
@@ -31,17 +31,17 @@ from kschedx.advice.edits.moves import HoldPods, MovePod
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.fix import Fix
 from kschedx.advice.prices import with_price
-from kschedx.advice.problems.same_cause import for_all
-from kschedx.advice.remedies.drains.node_steps import with_node_steps
+from kschedx.advice.problems.same_cause import joint_fix
+from kschedx.advice.remedies.drains.node_steps import with_drain_commands
 from kschedx.advice.repetition import Occasion, Repetition
-from kschedx.advice.trials.goal import Goal, Tried
+from kschedx.advice.trials.goal import Goal, SimulatedTrial
 from kschedx.advice.trials.next_drain import repeat_drain
 from kschedx.advice.trials.next_rollout import repeat_rollout
-from kschedx.advice.wording.fixes import word_candidate, wording_for
+from kschedx.advice.wording.fixes import describe_candidate, wording_for
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import format_count, inflect, join_few_names, join_names
 from kschedx.changes.detection.runs import as_script_run
-from kschedx.changes.scenarios.drain.damage import long_grace_period
+from kschedx.changes.scenarios.drain.damage import long_grace_period_rows
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.changes.verdicts.risk import Risk, RiskCode
 from kschedx.changes.verdicts.same_risk import grouped_risks, shared_clause
@@ -57,7 +57,7 @@ from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.template_differences import TemplateDifferences
 from kschedx.model.cluster.views import ClusterView
-from kschedx.model.repository.plain_values import ABSENT, fields_of, value_in
+from kschedx.model.repository.plain_values import ABSENT, patched_addresses, value_in
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.apiserver.write import Write
@@ -96,9 +96,9 @@ _MAKE_CHANGE: Final = waiting_step("make the change", "until you have made the c
 class TriedFix(Record, dict=True):
     """A simulation in which some edits have removed the risk, and the fix that it gives."""
 
-    tried: Tried
+    tried: SimulatedTrial
 
-    def priced(self, candidate: Candidate) -> Candidate:
+    def with_steps_and_costs(self, candidate: Candidate) -> Candidate:
         """Return the candidate for these edits, with its steps and the facts that rules judge."""
         tried = self.tried
         goal = self.tried.goal
@@ -137,7 +137,7 @@ class TriedFix(Record, dict=True):
 
     def _as_part(self) -> Candidate:
         """Return the candidate for this workload, as one part of a fix for several."""
-        return self.priced(Candidate(self._edits).with_outcome(self.tried.outcome))
+        return self.with_steps_and_costs(Candidate(self._edits).with_outcome(self.tried.outcome))
 
     def repeat(self) -> Repetition | None:
         """Simulate the next drain or rollout after the fix, to see whether the problem returns.
@@ -148,7 +148,7 @@ class TriedFix(Record, dict=True):
         goal = self.tried.goal
         edits = self._edits
         if tried.drain and goal.blockers:
-            blocked_pods = *goal.blockers.pods.values(), *goal.blockers.stuck.blocked
+            blocked_pods = *goal.blockers.pod_by_budget.values(), *goal.blockers.stuck.blocked
             store = goal.blockers.stuck.world.store
             owners = {store.workload_of(blocked.pod) for blocked in blocked_pods if blocked.budgets}
             return repeat_drain(tried, set(filter(None, owners)))
@@ -165,17 +165,17 @@ class TriedFix(Record, dict=True):
             return Repetition(Occasion.ROLLOUT, lasts=False, stop=tried.next_rollout)
         return repetition
 
-    def worded(self, candidate: Candidate) -> Fix:
+    def describe_fix(self, candidate: Candidate) -> Fix:
         """Return the candidate as a fix with its text, for all workloads that it edits."""
         pairs = zip(self._parts, candidate.parts, strict=True)
         parts = [part._describe_part(part_candidate) for part, part_candidate in pairs]
-        return for_all(self._describe_for_own_workload(candidate), parts, self.tried)
+        return joint_fix(self._describe_for_own_workload(candidate), parts, self.tried)
 
     def _describe_part(self, candidate: Candidate) -> Fix:
         """Return the fix for one of the other workloads with the same cause."""
         if self.tried.goal.rollout is not None:
-            return word_candidate(candidate, self._wording)
-        fix = word_candidate(replace(candidate, outcome=None, nodes=()), self._wording)
+            return describe_candidate(candidate, self._wording)
+        fix = describe_candidate(replace(candidate, outcome=None, nodes=()), self._wording)
         return replace(fix, steps=(*fix.steps, *_wait_for_rollout(fix, self.tried)))
 
     def _describe_for_own_workload(self, candidate: Candidate) -> Fix:
@@ -183,8 +183,10 @@ class TriedFix(Record, dict=True):
         tried = self.tried
         goal = self.tried.goal
         if goal.blockers is not None:  # a blocked drain
-            fix = _in_working_order(word_candidate(_with_duration(candidate, tried), self._wording))
-            fix = with_node_steps(fix, goal.blockers.stuck)
+            fix = _in_working_order(
+                describe_candidate(_with_duration(candidate, tried), self._wording)
+            )
+            fix = with_drain_commands(fix, goal.blockers.stuck)
             return fix.with_rows(*added_harm_rows(tried, _RISKS_IN_OUTCOME))
 
         if goal.rollout is not None:  # a stuck rollout
@@ -199,12 +201,12 @@ class TriedFix(Record, dict=True):
                 candidate = candidate.with_rows(Row(Label.NOTE, f"do this for all pods of {names}"))
             if not candidate.lasts:  # otherwise, the whole next rollout is known to complete
                 candidate = tried.with_next_rollout(candidate)
-            return word_candidate(candidate, self._wording)
+            return describe_candidate(candidate, self._wording)
 
         # Any other risk has its own row on the result. So the outcome is withheld from
-        # `word_candidate`, which would add the usual one.
+        # `describe_candidate`, which would add the usual one.
         candidate = candidate.with_rows(*result_rows(tried), *added_harm_rows(tried))
-        fix = word_candidate(replace(candidate, outcome=None, nodes=()), self._wording)
+        fix = describe_candidate(replace(candidate, outcome=None, nodes=()), self._wording)
         steps = *fix.steps, *_wait_for_rollout(fix, tried)
         return replace(fix, outcome=candidate.outcome, nodes=candidate.nodes, steps=steps)
 
@@ -216,7 +218,7 @@ class TriedFix(Record, dict=True):
     def _workload(self) -> Workload | None:
         """The edited workload as the user's change leaves it; None if there is none."""
         goal = self.tried.goal
-        return goal.rollout.worst.item if goal.rollout else goal.item(self.tried.owner)
+        return goal.rollout.worst.item if goal.rollout else goal.workload_after(self.tried.owner)
 
     @cached_property
     def _pod_groups(self) -> Mapping[str, Pod]:
@@ -243,10 +245,12 @@ class TriedFix(Record, dict=True):
         goal = self.tried.goal
         if goal.rollout and goal.rollout.changes_workload and goal.without_edits.refusals:
             return isinstance(self._edits[0], PodEdit)
-        if self.tried.trial.model is not None or isinstance(self._edits[0], LowerRequest):
+        if self.tried.trial.source_candidate is not None or isinstance(
+            self._edits[0], LowerRequest
+        ):
             return True
         # If the stored template has nothing to edit, the edits are of what the change adds.
-        stored = goal.stored(self.tried.owner)
+        stored = goal.workload_before(self.tried.owner)
         edits_template = any(isinstance(edit, PodEdit) for edit in self._edits)
         return edits_template and stored is not None and _is_unchanged_by_edits(stored, self._edits)
 
@@ -277,7 +281,7 @@ class TriedFix(Record, dict=True):
                 # An operator passes the template on to the workload that owns the pod.
                 template = replace(owner.template, spec=self._pod.spec)
                 cluster = cluster.with_objects([owner.with_template(template)])
-        edits_written_limit = any(map(goal.must_follow, self._edits))
+        edits_written_limit = any(map(goal.must_follow_script, self._edits))
         return cluster.with_objects(goal.written_limits) if edits_written_limit else cluster
 
     @cached_property
@@ -306,10 +310,10 @@ class TriedFix(Record, dict=True):
 
         An edit must follow if the change writes its object, such as a ResourceQuota.
         """
-        later_edits = list(filter(self.tried.goal.must_follow, self._edits))
+        later_edits = list(filter(self.tried.goal.must_follow_script, self._edits))
         earlier_edits = [edit for edit in self._edits if edit not in later_edits]
         steps = steps_for_edits(earlier_edits, self._pod, self._cluster)
-        model = self.tried.trial.model  # the remedy's own candidate, if it proposed one
+        model = self.tried.trial.source_candidate  # the remedy's own candidate, if it proposed one
         if model and model.steps and model.edits == self._edits and not self._is_in_manifest:
             steps = model.steps  # these also say what to check first
         if any(isinstance(edit, ProvideKeys) and edit.command for edit in self._edits):
@@ -336,7 +340,7 @@ class TriedFix(Record, dict=True):
         return tuple(steps)
 
 
-def _with_duration(candidate: Candidate, tried: Tried) -> Candidate:
+def _with_duration(candidate: Candidate, tried: SimulatedTrial) -> Candidate:
     """Return the candidate with the outcome of its drain, but without a doubtful duration."""
     drain = tried.drain
     outcome = tried.outcome
@@ -349,13 +353,13 @@ def _with_duration(candidate: Candidate, tried: Tried) -> Candidate:
         assumed = "pods stop well within their grace periods", *outcome.assumptions
         outcome = replace(without_time, assumptions=assumed)
     elif run.seconds > _LONG_SECONDS:
-        explanation = list(long_grace_period(drain, run, run.seconds // 2))
+        explanation = list(long_grace_period_rows(drain, run, run.seconds // 2))
         candidate = candidate.with_rows(*explanation)
         outcome = outcome if explanation else without_time
     return replace(candidate, outcome=outcome)
 
 
-def _drain_baseline(tried: Tried) -> Outcome:
+def _drain_baseline(tried: SimulatedTrial) -> Outcome:
     """Return the outcome of the drain without the fix, against which its harm is measured.
 
     If the user has given --delete-emptydir-data, the loss of that data is not blamed on the fix.
@@ -370,9 +374,9 @@ def _drain_baseline(tried: Tried) -> Outcome:
     return baseline
 
 
-def _wait_for_rollout(fix: Fix, tried: Tried) -> Iterator[Step]:
+def _wait_for_rollout(fix: Fix, tried: SimulatedTrial) -> Iterator[Step]:
     """Yield a step that waits for the fix's own rollout, which must end before the change."""
-    workload = tried.goal.item(tried.owner)
+    workload = tried.goal.workload_after(tried.owner)
     # `preparation` simulates that rollout. A `BeforeDrain` edit has its own wait.
     if tried.preparation is None or any(isinstance(edit, BeforeDrain) for edit in fix.edits):
         return
@@ -390,7 +394,7 @@ def _is_undone_by_change(fix: Candidate, goal: Goal) -> bool:
     script = as_script_run(goal.run)
     if not script:
         return False
-    writes = [write for end in script.ends for write in end.request.sent]
+    writes = [write for end in script.ends for write in end.request.sent_writes]
     for step in takewhile(lambda step: step is not _MAKE_CHANGE, fix.steps):
         if step.target is None:
             continue
@@ -406,7 +410,7 @@ def _is_in_applied_manifest(step: Step, goal: Goal) -> bool:
     if target is None or goal.script is None:
         return False
     name = ObjectName(target.kind, target.namespace, target.name)
-    writes = (write for end in goal.script.ends for write in end.request.sent)
+    writes = (write for end in goal.script.ends for write in end.request.sent_writes)
     return any(write.name == name and write.named and write.named.manifest for write in writes)
 
 
@@ -416,7 +420,7 @@ def _writes_field(write: Write, patch: Sequence[Operation]) -> bool:
     return any(
         value_in(manifest, field) is not ABSENT
         or value_in(write.before, field) != value_in(write.after, field)
-        for field in fields_of(patch, write.after)
+        for field in patched_addresses(patch, write.after)
     )
 
 
@@ -424,7 +428,7 @@ def _edits_new_rule(edits: Edits, pod: Pod, cluster: ClusterView) -> bool:
     """Return whether the edits touch a part of a new pod that the cluster's template lacks."""
     differences = TemplateDifferences.of(pod, cluster.snapshot)
     edited_pods = (edit.apply_to_pod(pod) for edit in edits if isinstance(edit, PodEdit))
-    return any(differences.touched_by(pod, edited_pod) for edited_pod in edited_pods)
+    return any(differences.are_affected_by_edit(pod, edited_pod) for edited_pod in edited_pods)
 
 
 def _is_only_in_change(
@@ -466,13 +470,13 @@ def _in_working_order(fix: Fix) -> Fix:
     return replace(fix, steps=tuple(sorted(fix.steps, key=rank)))
 
 
-def result_rows(tried: Tried) -> Iterator[Row]:
+def result_rows(tried: SimulatedTrial) -> Iterator[Row]:
     """Yield the rows that say that the risk is gone, and what becomes of the other workloads."""
     goal = tried.goal
     text = _describe_result(tried)
     keys_of_others = {
         risk.key
-        for risk in goal.known
+        for risk in goal.known_risks
         if risk.code is goal.risk.code and risk.workload != goal.risk.workload and risk.workload
     }
     helped = len(keys_of_others - {risk.key for risk in tried.risks})
@@ -493,7 +497,7 @@ def result_rows(tried: Tried) -> Iterator[Row]:
         )
 
 
-def _describe_result(tried: Tried) -> str:
+def _describe_result(tried: SimulatedTrial) -> str:
     """Return what the fix does for the workload at risk, such as "web keeps 2 Ready pods"."""
     goal = tried.goal
     effect = tried.run.result.reader.effect(goal.owner)
@@ -510,14 +514,14 @@ def _describe_result(tried: Tried) -> str:
 
 
 def added_harm_rows(
-    tried: Tried, reported: Sequence[RiskCode] = (), repetition: Repetition | None = None
+    tried: SimulatedTrial, reported: Sequence[RiskCode] = (), repetition: Repetition | None = None
 ) -> Iterator[Row]:
     """Yield rows on the risks that the change has only with the fix.
 
     Risks are left out if other rows show them: those with a code in `reported`, and a stuck next
     rollout that `repetition` has found.
     """
-    known = {risk.key for risk in (*tried.goal.known, *tried.goal.without_edits.risks)}
+    known = {risk.key for risk in (*tried.goal.known_risks, *tried.goal.without_edits.risks)}
     added = [risk for risk in tried.risks if risk.key not in known and risk.code not in reported]
     if repetition and repetition.stop:
         next_rollout_risk = RiskCode.NO_ROLLOUT, tried.outcome.workload
@@ -529,7 +533,7 @@ def added_harm_rows(
         if risk.workload == tried.goal.risk.workload:
             yield Row(Label.NOTE, f"it is still {risk.note}")
 
-    clauses = [f"the rollout of {owner} would get stuck" for owner in tried.unfinished]
+    clauses = [f"the rollout of {owner} would get stuck" for owner in tried.newly_stuck_workloads]
     clauses += dict.fromkeys(map(shared_clause, grouped_risks(added)))
     hidden_count = len(clauses) - _MAX_HARM_ROWS
     if hidden_count > 0:
@@ -545,7 +549,9 @@ def _is_remainder_of_loss(risk: Risk, goal: Goal) -> bool:
     """
     if risk.code is not RiskCode.OUTAGE or risk.effect is None:
         return False
-    losses = (known.effect for known in goal.known if known.key == (RiskCode.LOSS, risk.workload))
+    losses = (
+        known.effect for known in goal.known_risks if known.key == (RiskCode.LOSS, risk.workload)
+    )
     return any(loss and loss.lowest.min <= risk.effect.lowest.min for loss in losses)
 
 

@@ -12,14 +12,14 @@ from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.rollback import UndoRollout
 from kschedx.advice.fix import Fix
 from kschedx.advice.pipeline import AdviceProblem
-from kschedx.advice.prices import price_for_own_pod
+from kschedx.advice.prices import with_price_and_context
 from kschedx.advice.remedies.diagnosis_steps.proposals import Proposals
-from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import save_step
+from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import save_objects_step
 from kschedx.advice.repetition import Repetition
 from kschedx.advice.trials.facts import ProblemFacts, is_in_rollout
-from kschedx.advice.trials.outcomes import Outcomes
+from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.review import Review
-from kschedx.advice.wording.fixes import word_candidate, wording_for
+from kschedx.advice.wording.fixes import describe_candidate, wording_for
 from kschedx.base.record import cached_property, replace
 from kschedx.diagnosis.explain.diagnoses.workloads.refusals import Refused
 from kschedx.diagnosis.explain.diagnoses.workloads.states import (
@@ -40,7 +40,7 @@ from kschedx.model.cluster.revisions import previous_revision
 from kschedx.model.cluster.workload import (
     jobs_of,
 )
-from kschedx.model.cluster.workload_progress import outdated, unready
+from kschedx.model.cluster.workload_progress import outdated_pod_keys, started_unready_pods
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.control_plane import ControlPlane
@@ -49,15 +49,15 @@ from kschedx.replay.simulate.control_plane import ControlPlane
 class WorkloadProblem(AdviceProblem):
     """A workload that `kschedx why` has diagnosed as a whole, and not through one of its pods."""
 
-    found: Investigation
+    investigation: Investigation
     """The workload's diagnosis, with the evidence for it."""
-    make_plane: Callable[[], ControlPlane]
+    make_control_plane: Callable[[], ControlPlane]
     """Creates the model of the scheduler and controllers. Only a simulation calls it."""
 
     @cached_property
     def facts(self) -> ProblemFacts:
-        evidence = self.found.evidence
-        is_refused = isinstance(self.found.diagnosis, Refused)
+        evidence = self.investigation.evidence
+        is_refused = isinstance(self.investigation.diagnosis, Refused)
         subject = subject_of(evidence)
         exceeds_quota = bool(subject.pods) and any(
             isinstance(refusal, QuotaRefusal) for refusal in subject.state.not_created
@@ -66,43 +66,43 @@ class WorkloadProblem(AdviceProblem):
             cluster=evidence.cluster,
             pod=evidence.pod,
             workload=subject.item if isinstance(subject.item, Workload) else None,
-            culprit=self.found.culprit,
+            culprit=self.investigation.culprit,
             can_be_repeated=is_refused and is_in_rollout(subject.item, evidence.snapshot),
             waits_for_old_pods=is_refused,
             exceeds_quota=exceeds_quota,
         )
 
     def propose(self, review: Review) -> list[Candidate]:
-        snapshot = self.found.evidence.snapshot
-        manual = list(map(Candidate.of_manual_step, Proposals(self.found).manual_steps))
+        snapshot = self.investigation.evidence.snapshot
+        manual = list(map(Candidate.of_manual_step, Proposals(self.investigation).manual_steps))
         candidates = self._best_candidates(manual, review)
         if snapshot.unknown and candidates != manual:
             # Fields that the snapshot lacks could defeat any simulated fix. So offer only the
             # manual steps, and ask the user to save the complete objects.
-            return [*manual, Candidate.of_manual_step(save_step(snapshot))]
+            return [*manual, Candidate.of_manual_step(save_objects_step(snapshot))]
         return candidates
 
     def repeat(self, candidate: Candidate) -> Repetition | None:
         if candidate.context is None:
             return None
-        outcomes = Outcomes(self._plane, self.found.evidence.cluster)
+        outcomes = OutcomeSimulator(self._plane, self.investigation.evidence.cluster)
         return outcomes.repeat(candidate.edits, candidate.context.pod)
 
     def word(self, candidate: Candidate) -> Fix:
         if candidate.context:
-            return word_candidate(candidate, candidate.context)
+            return describe_candidate(candidate, candidate.context)
         return Fix.of(candidate)
 
     @cached_property
     def _plane(self) -> ControlPlane:
-        plane = self.make_plane()
-        plane.known_cluster = self.found.evidence.cluster
+        plane = self.make_control_plane()
+        plane.known_cluster = self.investigation.evidence.cluster
         return plane
 
     def _best_candidates(self, manual: list[Candidate], review: Review) -> list[Candidate]:
         """Return the best candidates for the diagnosis: simulated ones, or else `manual`."""
-        evidence = self.found.evidence
-        diagnosis = self.found.diagnosis
+        evidence = self.investigation.evidence
+        diagnosis = self.investigation.diagnosis
         workload = _job_if_cron_job(subject_of(evidence).item, evidence.snapshot)
         if isinstance(diagnosis, PodsNotReady):
             candidates = list(map(self._with_patch, manual))
@@ -111,9 +111,9 @@ class WorkloadProblem(AdviceProblem):
             from kschedx.advice.remedies.refusal_search import RefusalSolver
 
             solver = RefusalSolver(workload, evidence.snapshot, self._plane)
-            solved = solver.solve(review, self.found)
+            solved = solver.solve(review, self.investigation)
             wording = solver.wording(new=False)
-            candidates = [price_for_own_pod(fix, wording) for fix in solved]
+            candidates = [with_price_and_context(fix, wording) for fix in solved]
             may_roll_back = isinstance(diagnosis, Refused)
         elif isinstance(diagnosis, SelectsNoNode):
             candidates = manual
@@ -135,11 +135,15 @@ class WorkloadProblem(AdviceProblem):
 
         The command is derived from a pod that is not Ready. Other candidates stay as they are.
         """
-        evidence = self.found.evidence
+        evidence = self.investigation.evidence
         step = candidate.manual_step
-        pod = next(iter(unready(subject_of(evidence).pods)), None)
-        if pod and step and any(edit.corrects or edit.changes_strategy for edit in step.edits):
-            return price_for_own_pod(candidate, wording_for(pod, evidence.cluster))
+        pod = next(iter(started_unready_pods(subject_of(evidence).pods)), None)
+        if (
+            pod
+            and step
+            and any(edit.corrects_misspelling or edit.changes_strategy for edit in step.edits)
+        ):
+            return with_price_and_context(candidate, wording_for(pod, evidence.cluster))
         return candidate
 
     def _rollback(self, workload: Rollable, manual: Sequence[Candidate]) -> Candidate | None:
@@ -150,18 +154,18 @@ class WorkloadProblem(AdviceProblem):
         from kschedx.advice.remedies.roll_back import rollback_fix
         from kschedx.replay.simulate.controllers.templates import pod_from_template
 
-        cluster = self.found.evidence.cluster
-        pods = subject_of(self.found.evidence).pods
+        cluster = self.investigation.evidence.cluster
+        pods = subject_of(self.investigation.evidence).pods
         undo = UndoRollout.of(workload, cluster.snapshot)
         previous = previous_revision(workload, cluster.snapshot)
         # A rollout may have stopped all old pods before its first new one was refused.
-        is_under_way = not pods or outdated(workload, pods, cluster.snapshot)
+        is_under_way = not pods or outdated_pod_keys(workload, pods, cluster.snapshot)
         if undo is None or previous is None or not is_under_way:
             return None
         admission = Admission(cluster.snapshot, self._plane.server)
         old_pod = next_pod_of(workload, admission, undo.template)
         refusals = list(
-            self._plane.refusals.of_pod(old_pod, previous, Owner.of(workload), admission)
+            self._plane.refusals.for_pod(old_pod, previous, Owner.of(workload), admission)
         )
         if any(refusal.is_certain for refusal in refusals):
             return None
@@ -173,9 +177,9 @@ class WorkloadProblem(AdviceProblem):
             )
             return Candidate.of_manual_step(undo.as_manual_step(is_cause=is_cause))
         new_pod = pod_from_template(workload.template, workload, workload.name, {}, "")
-        pod = next(iter(unready(pods)), new_pod)
-        fix = rollback_fix(undo, pod, workload, Outcomes(self._plane, cluster))
-        return fix and price_for_own_pod(fix, wording_for(pod, cluster))
+        pod = next(iter(started_unready_pods(pods)), new_pod)
+        fix = rollback_fix(undo, pod, workload, OutcomeSimulator(self._plane, cluster))
+        return fix and with_price_and_context(fix, wording_for(pod, cluster))
 
 
 def _job_if_cron_job(item: Object, snapshot: Snapshot) -> Object:

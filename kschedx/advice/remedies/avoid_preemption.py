@@ -71,7 +71,7 @@ class NeverPreempt(RaisePriority):
         )
 
 
-def for_preemption(goal: Goal) -> Iterator[Proposal]:
+def propose_against_preemption(goal: Goal) -> Iterator[Proposal]:
     """Yield proposals against the first preemption of the goal's workload, if there is one."""
     world = goal.run.world
     preemptors = preemptors_of(goal.owner, world)
@@ -81,7 +81,7 @@ def for_preemption(goal: Goal) -> Iterator[Proposal]:
     priority = preemptors[0].view.priority
 
     # The preemptor is only edited if the user's change writes it.
-    if preemptor in world.subjects and (workload := goal.item(preemptor)) is not None:
+    if preemptor in world.subjects and (workload := goal.workload_after(preemptor)) is not None:
         if preemptor == goal.owner and isinstance(workload, Rollable):
             # The workload's new pods evict its own old pods.
             for strategy in islice(strategies_without_surge(workload), 1):
@@ -93,10 +93,10 @@ def for_preemption(goal: Goal) -> Iterator[Proposal]:
 
     # For a lasting loss of pods, the usual remedies for missing pods propose more room.
     if goal.risk.code is not RiskCode.LOSS:
-        yield from more_room(goal)
+        yield from propose_more_room(goal)
 
     # A pod only preempts pods of a lower priority, so the same priority protects the victim.
-    victim = goal.item()
+    victim = goal.workload_after()
     if isinstance(victim, Rollable) and priority <= MAX_USER_PRIORITY:
         snapshot = world.initial.snapshot
         if pods := pods_of(snapshot, victim):
@@ -125,12 +125,12 @@ def _smaller_requests(workload: Workload, stored: Workload | None) -> Iterator[L
 
 REMEDY: Final = Remedy(
     against_risk=dict.fromkeys(
-        (RiskCode.LOSS, RiskCode.OUTAGE, RiskCode.PREEMPTION), for_preemption
+        (RiskCode.LOSS, RiskCode.OUTAGE, RiskCode.PREEMPTION), propose_against_preemption
     )
 )
 
 
-def more_room(goal: Goal) -> Iterator[Trial]:
+def propose_more_room(goal: Goal) -> Iterator[Trial]:
     """Yield trials that make room before the change: by moving pods, and then with new nodes."""
-    yield from moves.before_change(goal)
-    yield from new_nodes.before_change(goal)
+    yield from moves.propose_moves_before_change(goal)
+    yield from new_nodes.propose_nodes_before_change(goal)

@@ -5,7 +5,7 @@ Usually the fix is to set it in the template, but a LimitRange is better in two 
 
 - A webhook injects the container, so no edit of the template reaches it. The API server applies a
   LimitRange's defaults again after the webhook has changed the pod. See `limit_range_step`.
-- Other workloads in the namespace lack the amounts too. See `defaults_for_all`.
+- Other workloads in the namespace lack the amounts too. See `limit_range_for_namespace`.
 
 In this file, a "side" is either "requests" or "limits".
 """
@@ -286,7 +286,9 @@ def _as_manual_step(edit: CreateLimitRange, container_names: list[str]) -> Manua
     )
 
 
-def defaults_for_all(item: Workload, quota: str, snapshot: Snapshot) -> CreateLimitRange | None:
+def limit_range_for_namespace(
+    item: Workload, quota: str, snapshot: Snapshot
+) -> CreateLimitRange | None:
     """Return a LimitRange for the namespace, if workloads besides `item` lack the amounts too.
 
     `quota` is the ResourceQuota that requires them, as "namespace/name". Return None if it has
@@ -338,7 +340,9 @@ def _any_container_lacks(pod: Pod, required: Collection[_Field]) -> bool:
     return any(_missing_fields(container, required) for container in containers_of(pod.spec))
 
 
-def amounts_for_quota(refusal: QuotaRefusal, item: Workload, admission: Admission) -> Edit | None:
+def set_required_amounts_edit(
+    refusal: QuotaRefusal, item: Workload, admission: Admission
+) -> Edit | None:
     """Return the edit of the template that sets the amount which a quota requires.
 
     Return None if that cannot help, because an injected container lacks the amount.
@@ -370,9 +374,9 @@ def _for_refusal(refusal: CreationRefusal, item: Workload, admission: Admission)
     # A refusal with a `need` is about a quota that is full.
     if not isinstance(refusal, QuotaRefusal) or refusal.need:
         return
-    if amounts_for_quota(refusal, item, admission) is None:
+    if set_required_amounts_edit(refusal, item, admission) is None:
         return  # for an injected container, the diagnosis offers `limit_range_step` instead
-    if edit := defaults_for_all(item, refusal.quota, admission.snapshot):
+    if edit := limit_range_for_namespace(item, refusal.quota, admission.snapshot):
         yield edit
 
 

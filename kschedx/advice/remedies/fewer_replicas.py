@@ -14,7 +14,7 @@ from kschedx.advice.edits.edit import Edits
 from kschedx.advice.edits.workloads import ReduceReplicas, ScaleDown
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedies.stop_old_pod_first import strategies_without_surge
-from kschedx.advice.trials.culprit import takes_back
+from kschedx.advice.trials.culprit import takes_back_culprit
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.incident import Incident, Proposal
 from kschedx.diagnosis.explain.diagnoses.neighbours.anti_affinity import MoreReplicasThanDomains
@@ -28,7 +28,7 @@ from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes.cause import Cause
-from kschedx.replay.engine.causes.neighbours import PodToBeApartFrom
+from kschedx.replay.engine.causes.neighbours import PodAntiAffinityConflict
 from kschedx.replay.engine.causes.room import (
     ClaimInUse,
     HostPortTaken,
@@ -66,7 +66,7 @@ def _for_full_cluster(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]
     def leaves_no_place(cause: Cause, node: NodeView) -> bool:
         """Return whether this reason for a node's rejection shows that there are too many pods."""
         match cause:
-            case PodToBeApartFrom(pod=other) | HostPortTaken(holder=other):
+            case PodAntiAffinityConflict(pod=other) | HostPortTaken(holder=other):
                 return other in node_by_replica
             case ClaimInUse():
                 return any(other in node_by_replica for other in cause.pods)
@@ -110,14 +110,14 @@ def _for_too_few_domains(incident: Incident) -> Iterator[Proposal]:
             yield scale_down, strategy
 
 
-def drops_member(candidate: Candidate, problem: ProblemFacts) -> bool:
+def shrinks_stateful_set(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether a possible fix takes replicas from a StatefulSet that has claims.
 
     A fix that only undoes a recent scale-up does not count.
     """
     has_claims = problem.workload is not None and bool(problem.workload.claim_templates)
     is_fewer = candidate.replayed and ReduceReplicas.code in candidate.codes
-    return has_claims and is_fewer and not takes_back(candidate, problem)
+    return has_claims and is_fewer and not takes_back_culprit(candidate, problem)
 
 
 def caps_busy_autoscaler(candidate: Candidate, problem: ProblemFacts) -> bool:

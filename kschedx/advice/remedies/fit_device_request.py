@@ -40,9 +40,9 @@ def _for_lacking_devices(cause: NoDevices, rejection: PodAndRejectingNode) -> It
 
     Nothing is yielded unless exactly one of the pod's device requests is unsatisfied.
     """
-    if cause.stopped_at is not None or len(cause.lacking) != 1:
+    if cause.stopped_at is not None or len(cause.unmet_requests) != 1:
         return
-    request = cause.lacking[0]
+    request = cause.unmet_requests[0]
     from kschedx.advice.edits.devices import (
         DeleteDeviceClaim,
         RequestFewerDevices,

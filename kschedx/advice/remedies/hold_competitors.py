@@ -27,7 +27,7 @@ _MAX_HELD_GROUPS: Final = 5
 def _for_stuck_rollout(goal: Goal) -> Iterator[Proposal]:
     stuck = goal.rollout
     # If the rollout only waits for pods that are not Ready now, more room does not help.
-    if stuck is None or stuck.worst.doubted_pods:
+    if stuck is None or stuck.worst.pods_assumed_not_to_recover:
         return
     if stuck.new_pod is not None:
         # The competitor is a pod that another workload would create during the rollout.
@@ -40,7 +40,7 @@ def _hold_edits(goal: Goal, stuck: StuckRollout) -> Iterator[Edits]:
     """Yield the edit that holds back as few waiting pods as the rollout needs to get room."""
 
     def trial_holding(pods: Iterable[str]) -> Trial:
-        return Trial((HoldPods(tuple(pods), gates=_supports_gates(stuck)),))
+        return Trial((HoldPods(tuple(pods), suggests_gate=_supports_gates(stuck)),))
 
     held_pods = dict.fromkeys(_pending_competitors(stuck, stuck.run))  # an ordered set
     if not held_pods:

@@ -129,7 +129,7 @@ def _propose_for_outage(goal: Goal) -> Iterator[Edits]:
     If the change rolls the workload out, that is another strategy. Otherwise it is a restart on
     other nodes, a PodDisruptionBudget, a topology spread constraint, or one more replica.
     """
-    workload = goal.item()
+    workload = goal.workload_after()
     world = goal.run.world
     if not isinstance(workload, Rollable):
         return
@@ -157,7 +157,7 @@ def _propose_for_outage(goal: Goal) -> Iterator[Edits]:
         yield budget_edits
         yield spread_edits
     # A workload with several replicas gets one more only if no fix has worked so far.
-    if is_deployment and (workload.replicas == 1 or not goal.working):
+    if is_deployment and (workload.replicas == 1 or not goal.working_fixes):
         add = AddReplica(workload.kind, key, workload.replicas, workload.replicas + 1, nodes=nodes)
         yield (add,) if nodes else (*spread_edits, add, *budget_edits)
 
@@ -183,7 +183,7 @@ def _missing_budget(goal: Goal, key: str, labels: tuple[tuple[str, str], ...]) -
     """
     initial = goal.run.world.initial
     pods = active_pods_of(goal.owner, initial.store)
-    is_covered = any(initial.budgets.of(live.pod) for live in pods)
+    is_covered = any(initial.budgets.covering(live.pod) for live in pods)
     if is_covered or key in goal.cluster.snapshot.all(PodDisruptionBudget):
         return ()
     if drain_in(goal.run) and labels:

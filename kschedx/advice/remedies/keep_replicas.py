@@ -26,7 +26,7 @@ from kschedx.model.snapshot.snapshot import key_of
 def _propose_for_changed_replicas(goal: Goal) -> Iterator[Edits]:
     """Yield an edit of the manifest that keeps the old replicas, and one of the HPA's limits."""
     old = goal.run.world.initial.store.workloads.get(goal.owner)
-    new = goal.item()
+    new = goal.workload_after()
     if old is None or not isinstance(new, Scalable) or old.replicas == new.replicas:
         return
     script = as_script_run(goal.run)
@@ -62,7 +62,7 @@ def _lacks_replicas(owner: Owner, script: SimulatedScript) -> bool:
     return any(
         written
         and written.manifest
-        and written.address == ObjectName(*owner)
+        and written.object_name == ObjectName(*owner)
         and value_at(written.manifest, "spec.replicas") is None
         for written in written_objects
     )

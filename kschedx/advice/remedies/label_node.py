@@ -18,7 +18,7 @@ from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.incident import Incident, Proposal
 from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
-from kschedx.model.api.label_syntax import is_label
+from kschedx.model.api.label_syntax import is_valid_label
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.placement import BETA_REGION, BETA_ZONE, HOSTNAME, REGION, ZONE
 from kschedx.model.cluster.views import ClusterView
@@ -49,11 +49,11 @@ An example is "topology.gke.io/zone" for the zone key. The most common label com
 
 
 _MAX_SELECTED_VALUES: Final = 3
-"""`labels_for_all` gives up if the waiting pods select more values of one key than this."""
+"""`labels_for_all_waiting_pods` gives up if the pods select more values of a key than this."""
 
 
 _MAX_NODES_TRIED: Final = 10
-"""`labels_for_all` looks only at this many nodes, in the order of their names."""
+"""`labels_for_all_waiting_pods` looks only at this many nodes, in the order of their names."""
 
 
 def _label_for_selector(
@@ -70,17 +70,17 @@ def _label_for_selector(
         else:
             continue
         # "metadata.name" comes from matchFields. It is the node's name, and not a label.
-        if failed.key != "metadata.name" and is_label(failed.key, value):
+        if failed.key != "metadata.name" and is_valid_label(failed.key, value):
             yield LabelNode(rejected.node.name, failed.key, value)
 
 
 def _label_for_topology_key(
     cause: SpreadLabelMissing | AffinityLabelMissing, rejected: PodAndRejectingNode
 ) -> Iterator[Edit]:
-    return missing_labels(cause.topology_key, rejected.cluster)
+    return missing_label_edits(cause.topology_key, rejected.cluster)
 
 
-def missing_labels(key: str, cluster: ClusterView) -> Iterator[LabelNodes]:
+def missing_label_edits(key: str, cluster: ClusterView) -> Iterator[LabelNodes]:
     """Yield an edit that adds the label `key` to the nodes that lack it.
 
     The value is copied from each node's name or from an equivalent label. Nothing is yielded if
@@ -114,9 +114,11 @@ def _label_for_all_waiting_pods(incident: Incident) -> Iterator[Proposal]:
         edit = fix.edits[0]
         if not isinstance(edit, LabelNode) or len(fix.edits) != 1:
             continue
-        if not fix.complete or fix.advice or fix.harm:
+        if not fix.complete or fix.source_step or fix.harm:
             continue
-        edits = labels_for_all(edit, evidence.pod, evidence.cluster, incident.scheduler)
+        edits = labels_for_all_waiting_pods(
+            edit, evidence.pod, evidence.cluster, incident.scheduler
+        )
         if not edits or not all(map(incident.can_make, edits)):
             continue
         fix_for_all = incident.tested(Candidate(edits))
@@ -125,7 +127,9 @@ def _label_for_all_waiting_pods(incident: Incident) -> Iterator[Proposal]:
             yield fix_for_all
 
 
-def labels_for_all(edit: LabelNode, pod: Pod, cluster: ClusterView, scheduler: Scheduler) -> Edits:
+def labels_for_all_waiting_pods(
+    edit: LabelNode, pod: Pod, cluster: ClusterView, scheduler: Scheduler
+) -> Edits:
     """Return edits that label one node for each value of `edit.key` that waiting pods select.
 
     `edit` is the label that `pod` needs. If one pod selects `team=a` and another `team=b`, both get
@@ -165,14 +169,18 @@ def _lets_pod_onto_node(
     return fits and not forbidden_reason((edit,), pod, cluster)
 
 
-def spreads_label(candidate: Candidate, problem: ProblemFacts) -> bool:
+def copies_label_for_new_selector(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether a fix copies a label of other nodes, only to satisfy a new selector.
 
     Such a label sets those nodes apart. If a recent change has added the selector, the selector is
     the likelier mistake. The rule "label-of-other-nodes" then moves the fix to --details.
     """
-    # `culprit` is the change that is to blame, and `earlier` is the pod template before it.
-    if not (problem.cluster and problem.culprit and problem.earlier) or candidate.repairs_cause:
+    # `culprit` is the change that is to blame, and `earlier_template` is the pod template before
+    # it.
+    if (
+        not (problem.cluster and problem.culprit and problem.earlier_template)
+        or candidate.repairs_cause
+    ):
         return False
     added_labels: set[tuple[str, str]] = set()
     for edit in candidate.edits:
@@ -180,7 +188,7 @@ def spreads_label(candidate: Candidate, problem: ProblemFacts) -> bool:
             added_labels.add((edit.key, edit.value))
         elif isinstance(edit, AddNode):
             added_labels.update(edit.labels)
-    new_labels = added_labels - problem.earlier.spec.node_selector.items()
+    new_labels = added_labels - problem.earlier_template.spec.node_selector.items()
     nodes = problem.cluster.nodes.values()
     return any(node.labels.get(key) == value for key, value in new_labels for node in nodes)
 

@@ -23,8 +23,8 @@ from kschedx.advice.edits.resources import (
     LowerOverhead,
     LowerPodRequest,
     LowerRequest,
-    largest_request,
-    lower_requests,
+    lower_request_amounts,
+    mildest_fitting_cut,
     request_of,
 )
 from kschedx.advice.edits.workloads import SetStrategy
@@ -37,7 +37,7 @@ from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNo
 from kschedx.model.api.metrics import PodMetrics
 from kschedx.model.api.pod import Container, Pod
 from kschedx.model.api.policy import ResourceQuota
-from kschedx.model.api.quantity import CPU, MEMORY, full_amount, scheduler_amount
+from kschedx.model.api.quantity import CPU, MEMORY, scheduler_amount, unbounded_amount
 from kschedx.model.api.vertical_autoscaler import VpaUpdates, has_startup_boost
 from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.rollable import Rollable
@@ -47,21 +47,21 @@ from kschedx.model.cluster.mutations.addition import additions_of
 from kschedx.model.cluster.mutations.example import stored_workload
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
-from kschedx.model.cluster.operators import followers_of, operator_of_pod
+from kschedx.model.cluster.operators import init_containers_following, operator_of_pod
 from kschedx.model.cluster.ownership import pods_of, template_owner
 from kschedx.model.cluster.pod_creation import CreationRefusal, ResourceRefusal
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.quotas import QuotaRefusal, quota_use
 from kschedx.model.cluster.use import (
     HEADROOM,
-    MEASURED,
+    MEASURED_RESOURCES,
     ContainerUse,
     have_metrics_failed,
     running_replicas,
     was_oom_killed,
 )
 from kschedx.model.cluster.views import ClusterView
-from kschedx.model.cluster.workload_progress import active_pods, outdated
+from kschedx.model.cluster.workload_progress import active_pods, outdated_pod_keys
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.engine.causes.room import InsufficientResource
@@ -92,8 +92,8 @@ def _cuts_for_full_node(
         return cluster.view(edited_pod).spec_requests.get(cause.resource, 0) - free
 
     for container in _largest_containers(pod, cause.resource):
-        followers = followers_of(pod, container.name, cluster.snapshot)
-        cut = largest_request(pod, container, cause.resource, excess_of, followers)
+        followers = init_containers_following(pod, container.name, cluster.snapshot)
+        cut = mildest_fitting_cut(pod, container, cause.resource, excess_of, followers)
         if cut is None:
             continue
         cut = replace(cut, keeps_limit=bool(operator_of_pod(pod, cluster.snapshot)))
@@ -123,7 +123,7 @@ def _cut_where_request_is_set(edit: LowerRequest, rejected: PodAndRejectingNode)
     """
     pod = rejected.pod.pod
     updates = VpaUpdates.of(pod)
-    if not updates.has_set(pod, edit.container, edit.resource):
+    if not updates.has_set_request(pod, edit.container, edit.resource):
         return edit
     if edit.resource == CPU and has_startup_boost(pod):
         return None
@@ -143,15 +143,17 @@ def _cut_for_refusal(
 ) -> Iterator[Edit]:
     """Yield the cut with which the pods fit into a quota, or below the maximum of a LimitRange."""
     if isinstance(refusal, QuotaRefusal) and refusal.need:
-        if cut := cut_for_quota(refusal, workload, admission, pods_in_rollout(workload, admission)):
+        if cut := lower_request_for_quota(
+            refusal, workload, admission, max_pods_in_rollout(workload, admission)
+        ):
             yield cut
-    elif isinstance(refusal, ResourceRefusal) and "requests" in refusal.accepted:
+    elif isinstance(refusal, ResourceRefusal) and "requests" in refusal.accepted_amounts:
         container = refused_container(refusal, next_pod_of(workload, admission))
         if container is None:
             return
         resource = refusal.resource
         before = _container_request(container, resource)
-        after = scheduler_amount(resource, refusal.accepted["requests"])
+        after = scheduler_amount(resource, refusal.accepted_amounts["requests"])
         if after < before:
             cut = LowerRequest(resource, before, after, container.name)
             # A cut to less than half counts as harmful, unless running pods show that it is enough.
@@ -160,7 +162,7 @@ def _cut_for_refusal(
             yield cut
 
 
-def was_too_little(cut: LowerRequest, pod: Pod, cluster: ClusterView) -> bool:
+def is_earlier_request_too_low(cut: LowerRequest, pod: Pod, cluster: ClusterView) -> bool:
     """Return whether the workload's pods show that an earlier request was not enough.
 
     `cut` would go back to that request. It was too low if the pods use most of it, or, for memory,
@@ -176,7 +178,7 @@ def was_too_little(cut: LowerRequest, pod: Pod, cluster: ClusterView) -> bool:
     return any(was_oom_killed(replica, cut.container) for replica in replicas)
 
 
-def pods_in_rollout(workload: Workload, admission: Admission) -> int:
+def max_pods_in_rollout(workload: Workload, admission: Admission) -> int:
     """Return how many pods the workload has at most, while it replaces them."""
     has_pods = bool(active_pods(pods_of(admission.snapshot, workload)))
     surge = workload.surge_pods if isinstance(workload, Rollable) and has_pods else 0
@@ -197,11 +199,11 @@ def _match_running_pods(cut: LowerRequest, pods: Sequence[Pod]) -> LowerRequest:
                 requests.append(_container_request(container, cut.resource))
     highest_request = max(requests, default=0)
     if 0 < highest_request <= cut.after:
-        return replace(cut, after=highest_request, as_in="its running pods request")
+        return replace(cut, after=highest_request, precedent="its running pods request")
     return cut
 
 
-def cut_for_quota(
+def lower_request_for_quota(
     refusal: QuotaRefusal, workload: Workload, admission: Admission, pod_count: int
 ) -> LowerRequest | None:
     """Return the cut of the largest container with which `pod_count` pods fit into the quota.
@@ -221,7 +223,7 @@ def cut_for_quota(
     pods = active_pods(pods_of(snapshot, workload))
     views = (PodView.of(pod, Accounting.of(admission.server)) for pod in pods)
     quota = snapshot.all(ResourceQuota)[refusal.quota]
-    hard = full_amount(resource, quota.spec.hard[refusal.resource])
+    hard = unbounded_amount(resource, quota.spec.hard[refusal.resource])
     room = hard - refusal.used + sum(quota_use(view, refusal.resource) for view in views)
     before, container_name = max(
         (_container_request(container, resource), container.name) for container in editable
@@ -235,7 +237,7 @@ def cut_for_quota(
     needed_by_rest_of_pod = refusal.need - before
     room_for_container = room_per_pod - needed_by_rest_of_pod
     is_default = _has_default_request(workload, container_name, resource)
-    for after in lower_requests(resource, before):
+    for after in lower_request_amounts(resource, before):
         if after <= room_for_container < before:
             return LowerRequest(
                 resource, before, after, container=container_name, replaces_default=is_default
@@ -252,7 +254,7 @@ def _has_default_request(workload: Workload, container_name: str, resource: str)
     )
 
 
-def lower_without_surge(
+def lower_request_without_surge(
     refusal: CreationRefusal, workload: Workload, admission: Admission
 ) -> Edits:
     """Return a lower request for a Deployment, with a strategy that frees the quota to roll it out.
@@ -267,10 +269,10 @@ def lower_without_surge(
         return ()
     pods = active_pods(pods_of(admission.snapshot, workload))
     ready = sum(pod.ready for pod in pods)
-    cut = cut_for_quota(refusal, workload, admission, workload.desired_pods)
+    cut = lower_request_for_quota(refusal, workload, admission, workload.desired_pods)
     if not cut or not 0 < ready < workload.desired_pods:
         return ()
-    if outdated(workload, pods, admission.snapshot):
+    if outdated_pod_keys(workload, pods, admission.snapshot):
         return ()
     # The pods that are missing now count as unavailable too.
     max_unavailable = workload.desired_pods - ready + 1
@@ -288,10 +290,10 @@ def _facts_for_edited_workload(candidate: Candidate, problem: ProblemFacts) -> P
     stored = stored_workload(candidate.other_workload, problem.cluster.snapshot)
     if stored is None:
         return None
-    return replace(problem, culprit=None, before_change=stored.template)
+    return replace(problem, culprit=None, template_before_change=stored.template)
 
 
-def cuts_request(candidate: Candidate, problem: ProblemFacts) -> bool:
+def cuts_request_that_can_be_met(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether a fix takes over a quarter from a request that a node could meet."""
     facts = _facts_for_edited_workload(candidate, problem)
     if facts is None or facts.is_new_workload or candidate.repairs_cause:
@@ -313,7 +315,7 @@ def cuts_request(candidate: Candidate, problem: ProblemFacts) -> bool:
     return False
 
 
-def cuts_into_use(candidate: Candidate, problem: ProblemFacts) -> bool:
+def cuts_request_in_use(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether a fix lowers a request that, by the metrics, the container cannot spare.
 
     That also holds if an autoscaler acts on the request. Without metrics, the result is False.
@@ -326,8 +328,8 @@ def cuts_into_use(candidate: Candidate, problem: ProblemFacts) -> bool:
         cut = edit
         edited_pod = pod
         if isinstance(edit, LowerOtherRequest):
-            cut = edit.cut
-            edited_pod = edit.pod_in(cluster.snapshot)
+            cut = edit.request_edit
+            edited_pod = edit.neighbour_pod(cluster.snapshot)
         if not isinstance(cut, LowerAmount):
             continue
         container = cut.container if isinstance(cut, LowerRequest | CapRequest) else ""
@@ -346,7 +348,7 @@ def cuts_into_use(candidate: Candidate, problem: ProblemFacts) -> bool:
     return False
 
 
-def cuts_unmeasured(candidate: Candidate, problem: ProblemFacts) -> bool:
+def cuts_request_without_metrics(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether a fix guesses a lower request for running pods, as the metrics API failed."""
     pod = problem.pod
     cluster = problem.cluster
@@ -357,7 +359,7 @@ def cuts_unmeasured(candidate: Candidate, problem: ProblemFacts) -> bool:
         return False
     cuts = (edit for edit in candidate.all_edits if isinstance(edit, LowerAmount))
     is_guess = any(
-        cut.resource in MEASURED and not _keeps_earlier_request(cut, facts)
+        cut.resource in MEASURED_RESOURCES and not _keeps_earlier_request(cut, facts)
         for cut in cuts
         if not isinstance(cut, LowerOverhead)
     )
@@ -374,8 +376,10 @@ def _keeps_earlier_request(edit: LowerAmount, problem: ProblemFacts) -> bool:
         return False
     if edit.takes_nothing_away:
         return True
-    if problem.earlier is not None:
-        return request_of(problem.earlier.spec, edit.container, edit.resource) <= edit.after
+    if problem.earlier_template is not None:
+        return (
+            request_of(problem.earlier_template.spec, edit.container, edit.resource) <= edit.after
+        )
     evidence = problem.evidence
     if evidence is None:
         return False

@@ -2,8 +2,8 @@
 
 For example, if a Helm hook starts before its claim exists, the fix is to run the hook later. A
 detector describes each risk with a `RiskOrigin`: the object that causes it, and a `RiskFacts`
-record with the details. The table `STEPS` has a function for each class of facts, which returns the
-instructions for the user.
+record with the details. The table `MANUAL_FIXES_BY_FACTS` has a function for each class of facts,
+which returns the instructions for the user.
 """
 
 from collections.abc import Callable, Mapping
@@ -34,7 +34,7 @@ from kschedx.changes.detection.facts import (
     SelectsOldRevision,
     ServiceLeftBehind,
     UndrainableNode,
-    UnknownRelease,
+    UnknownKubernetesVersion,
     UnservedKind,
 )
 from kschedx.changes.verdicts.origin import RiskFacts, RiskOrigin
@@ -48,7 +48,7 @@ from kschedx.model.ecosystem.deploy_tools import (
     ARGO_CD,
     FLUX,
     HELM,
-    UNKNOWN,
+    UNKNOWN_TOOL,
 )
 from kschedx.model.snapshot.files.hooks import SYNC_WAVE
 from kschedx.model.snapshot.snapshot import key_of
@@ -180,7 +180,7 @@ def _keep_pruned_claim(facts: PrunedClaim, name: ObjectName) -> tuple[Candidate,
     """Return the fix that stops a deploy tool from pruning a claim."""
     action = "Keep it in the manifests, or first annotate it"
     result = "the claim and its data stay"
-    if facts.tool is UNKNOWN:
+    if facts.tool is UNKNOWN_TOOL:
         # No tool honours the annotation of another, so the user must choose.
         notes = (
             Row(Label.NOTE, f"for {tool.name}: {tool.keep[0]}") for tool in (HELM, ARGO_CD, FLUX)
@@ -259,7 +259,7 @@ def _point_service_at_new_pods(facts: ServiceLeftBehind, name: ObjectName) -> tu
     return (Candidate.of_manual_step(step),)
 
 
-def step_against_reset(reset: ReplicasReset) -> ManualStep:
+def step_against_replicas_reset(reset: ReplicasReset) -> ManualStep:
     """Return the step that keeps an apply from lowering the replicas that an autoscaler has set."""
     workload = reset.item
     if reset.stated is None:
@@ -298,7 +298,7 @@ def _avoid_conflict(facts: ApplyConflict, name: ObjectName) -> tuple[Candidate, 
     notes = []
     scaling = facts.target.scaling
     if scaling and scaling.drops:
-        notes.append(Row(Label.HARM, f"if you overwrite it, {scaling.drop(name)}"))
+        notes.append(Row(Label.HARM, f"if you overwrite it, {scaling.describe_drop(name)}"))
     action = f"Leave {names} out of the manifest, or overwrite it with --force-conflicts"
     return manual_fixes(action, "the apply has no conflict", *notes)
 
@@ -323,7 +323,9 @@ def _use_served_version(facts: UnservedKind, name: ObjectName) -> tuple[Candidat
     )
 
 
-STEPS: Final[Mapping[type[RiskFacts], Callable[[Any, ObjectName], tuple[Candidate, ...]]]] = {
+MANUAL_FIXES_BY_FACTS: Final[
+    Mapping[type[RiskFacts], Callable[[Any, ObjectName], tuple[Candidate, ...]]]
+] = {
     HookBeforeClaim: _run_hook_later,
     ClaimBeforePods: _move_claim_to_later_wave,
     NeedsLaterWave: _move_object_to_earlier_wave,
@@ -337,12 +339,12 @@ STEPS: Final[Mapping[type[RiskFacts], Callable[[Any, ObjectName], tuple[Candidat
     LostNamespaces: _keep_namespaces,
     SelectsOldRevision: _select_all_revisions,
     ServiceLeftBehind: _point_service_at_new_pods,
-    ReplicasReset: lambda facts, _: (Candidate.of_manual_step(step_against_reset(facts)),),
+    ReplicasReset: lambda facts, _: (Candidate.of_manual_step(step_against_replicas_reset(facts)),),
     ApplyConflict: _avoid_conflict,
     # These two get no manual step, because `corrections/search.py` tests their corrected values.
     MistypedValue: lambda *_: (),
     KnownCorrection: lambda *_: (),
-    UnknownRelease: lambda *_: manual_fixes(
+    UnknownKubernetesVersion: lambda *_: manual_fixes(
         "Name the cluster's release with --k8s-version", "the API version is checked"
     ),
     UnservedKind: _use_served_version,
@@ -353,9 +355,9 @@ The function takes the facts, and the name of the object for which the risk is r
 """
 
 
-def steps_for(origin: RiskOrigin) -> tuple[Candidate, ...]:
-    """Return the manual fixes for a risk's origin; empty if `STEPS` has none for its facts."""
+def manual_fixes_for_origin(origin: RiskOrigin) -> tuple[Candidate, ...]:
+    """Return the fixes that `MANUAL_FIXES_BY_FACTS` has for the origin's facts, if any."""
     if not origin.facts:
         return ()
-    propose = STEPS.get(type(origin.facts))
+    propose = MANUAL_FIXES_BY_FACTS.get(type(origin.facts))
     return propose(origin.facts, origin.object) if propose else ()

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from typing import Any, ClassVar, Final, NamedTuple
 
 from kschedx.advice.edits.creation import LowerSecurityLevel, UnreadFieldEdit
-from kschedx.advice.edits.edit import Edit, W, Wording
+from kschedx.advice.edits.edit import Edit, Wording, WorkloadT
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
@@ -65,7 +65,7 @@ class CompleteSecurityContext(UnreadFieldEdit):
         if "root-unset" in self.rules:
             yield Row(Label.NOTE, "an image that runs as root also needs runAsUser")
 
-    def apply_to_workload(self, workload: W) -> W:
+    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
         remaining_traits = ((rule, place) for rule, place in self.traits if rule not in self.rules)
         return with_traits(super().apply_to_workload(workload), remaining_traits)
 
@@ -111,7 +111,7 @@ def _edits_for_refusal(
             missing = tuple(rule.code for rule in refusal.rules)
             yield CompleteSecurityContext(refusal.traits, missing)
     elif level := SecurityLevel.of(workload.namespace, admission.snapshot, admission.server):
-        violates_baseline = replace(level, name="baseline").violated_by(refusal.traits)
+        violates_baseline = replace(level, name="baseline").rules_violated_by(refusal.traits)
         yield LowerSecurityLevel(
             workload.namespace, "privileged" if violates_baseline else "baseline"
         )

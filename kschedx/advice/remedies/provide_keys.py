@@ -26,7 +26,7 @@ _MAX_ROUNDS: Final = 8
 """The limit on simulations. A pod reports only the first thing that it lacks in each one."""
 
 
-def for_missing_keys(goal: Goal) -> Iterator[Trial]:
+def provide_missing_keys(goal: Goal) -> Iterator[Trial]:
     """Yield one set of edits that provides all the objects and keys that the new pods lack.
 
     The change is simulated with the edits found so far, until no pod lacks anything new.
@@ -62,11 +62,11 @@ def _keys_needed(missing: RequiredObject, live: LivePod, world: World) -> list[s
     return [
         required.key
         for required in requirements
-        if required.key and required.whole == missing.whole
+        if required.key and required.without_key == missing.without_key
     ]
 
 
-def use_existing_keys(keys: KeyMismatch | None) -> Iterator[ManualStep]:
+def suggest_existing_keys(keys: KeyMismatch | None) -> Iterator[ManualStep]:
     """Yield a step that suggests the object's unused keys in place of the missing ones.
 
     The step is a guess, since only a person knows what those keys hold. Nothing is yielded if there
@@ -83,9 +83,9 @@ def use_existing_keys(keys: KeyMismatch | None) -> Iterator[ManualStep]:
         )
 
 
-def steps_for_keys(keys: KeyMismatch, namespace: str) -> Iterator[ManualStep]:
+def steps_for_missing_keys(keys: KeyMismatch, namespace: str) -> Iterator[ManualStep]:
     """Yield the steps for a workload without a rollout to simulate, such as a CronJob."""
-    yield from use_existing_keys(keys)
+    yield from suggest_existing_keys(keys)
     edit = ProvideKeys(keys.source.kind, namespace, keys.source.name, keys.lacking, exists=True)
     step = ManualStep(
         capitalized(edit.message),
@@ -99,4 +99,4 @@ def steps_for_keys(keys: KeyMismatch, namespace: str) -> Iterator[ManualStep]:
         yield step.after(FILL_IN_VALUES.wait, edit.command)
 
 
-REMEDY: Final = Remedy(against_risk={RiskCode.STUCK: for_missing_keys})
+REMEDY: Final = Remedy(against_risk={RiskCode.STUCK: provide_missing_keys})

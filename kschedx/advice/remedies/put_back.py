@@ -15,7 +15,7 @@ from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import Edit, Edits, PodEdit, Wording, apply_to_workload
 from kschedx.advice.edits.resources import LowerRequest, request_of
 from kschedx.advice.remedies.diagnosis_steps.proposals import proposals_for
-from kschedx.advice.remedies.lower_request import was_too_little
+from kschedx.advice.remedies.lower_request import is_earlier_request_too_low
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.facts import ProblemFacts
@@ -27,9 +27,9 @@ from kschedx.model.api.pod import Pod, PodSpec, PodTemplate
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.mutations.mutation import containers_of
-from kschedx.model.cluster.operators import followers_of, operator_of_pod
+from kschedx.model.cluster.operators import init_containers_following, operator_of_pod
 from kschedx.model.ecosystem.schedulers import DEFAULT_NAME as DEFAULT_SCHEDULER
-from kschedx.model.snapshot.admission.unread_fields import as_written
+from kschedx.model.snapshot.admission.unread_fields import without_added_annotations
 
 _PLACEMENT_FIELDS: Final = {
     "node_selector": "nodeSelector",
@@ -53,7 +53,7 @@ class PutFieldsBack(PodEdit):
     code: ClassVar[str] = "put-fields-back"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.ROLLBACK
     needs_diff: ClassVar[bool] = True
-    puts_back: ClassVar[bool] = True
+    restores_template: ClassVar[bool] = True
     fields: tuple[str, ...]
     """The Python names of the fields to restore, such as "node_selector"."""
     earlier: PodSpec
@@ -86,7 +86,7 @@ class PutFieldsBack(PodEdit):
 def _propose(incident: Incident) -> Iterator[Proposal]:
     """Yield an edit that restores each changed field by itself, and then all of them together."""
     workload = incident.workload
-    earlier = incident.facts.earlier
+    earlier = incident.facts.earlier_template
     if workload is None or earlier is None or not earlier.spec.containers:
         return
     spec = workload.template.spec
@@ -145,11 +145,11 @@ def _restore_requests(
                 now,
                 before,
                 container.name,
-                as_in="it requested before the change",
-                followers=followers_of(pod, container.name, snapshot),
+                precedent="it requested before the change",
+                followers=init_containers_following(pod, container.name, snapshot),
                 keeps_limit=bool(operator_of_pod(pod, snapshot)),
             )
-            if not was_too_little(cut, pod, incident.cluster):
+            if not is_earlier_request_too_low(cut, pod, incident.cluster):
                 yield cut
 
 
@@ -164,14 +164,14 @@ def _template_after(edits: Edits, workload: Workload) -> PodTemplate:
 
 def _normalize(template: PodTemplate) -> PodTemplate:
     """Return the template in a normal form, so that equivalent templates compare as equal."""
-    template = as_written(template)
+    template = without_added_annotations(template)
     spec = template.spec
     # A toleration without an operator means Equal, and the order of tolerations has no effect.
     tolerations = (replace(each, operator=each.operator or "Equal") for each in spec.tolerations)
     return replace(template, spec=replace(spec, tolerations=tuple(sorted(tolerations, key=repr))))
 
 
-def has_plainer_twin(candidate: Candidate, problem: ProblemFacts) -> bool:
+def repeats_other_fix(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether a fix puts fields back, and another working fix yields the same template."""
     workload = problem.workload
     if workload is None or PutFieldsBack.code not in candidate.codes:

@@ -12,7 +12,7 @@ from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.goal import Goal
 from kschedx.base.record import replace
-from kschedx.changes.scenarios.missing_pods import failure_of
+from kschedx.changes.scenarios.missing_pods import why_workload_failed
 from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.job import Job
@@ -54,7 +54,7 @@ def _propose_for_failed_job(goal: Goal) -> Iterator[Edits]:
     """Yield a backoffLimit that covers the Job's past failures and the pods that it would lose."""
     job = goal.cluster.snapshot.get(Job, f"{goal.owner.namespace}/{goal.owner.name}")
     effect = goal.risk.effect
-    if job and effect and failure_of(goal.run.world, goal.owner):
+    if job and effect and why_workload_failed(goal.run.world, goal.owner):
         limit = job.status.failed + effect.evicted.max
         yield (RaiseBackoffLimit(key_of(job), limit),)
 

@@ -24,14 +24,14 @@ from kschedx.diagnosis.explain.forecasts.higher_priority import (
     higher_priorities,
     priority_for,
 )
-from kschedx.diagnosis.explain.forecasts.priority_claim import has_claim_to_priority
+from kschedx.diagnosis.explain.forecasts.priority_claim import deserves_priority
 from kschedx.model.api.quantity import scheduler_amount
 from kschedx.model.api.scheduling import PREEMPT_NEVER
 from kschedx.model.cluster.pod_workload import top_workload
 from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.engine.attempt import Attempt
-from kschedx.replay.simulate.chance import MAX_NODES
+from kschedx.replay.simulate.chance import MAX_NODES_FOR_SAMPLING
 
 _MAX_CLASSES: Final = 3
 """How many of the lowest priorities are tried, in addition to the highest."""
@@ -111,7 +111,10 @@ def _use_diagnosed_priority(incident: Incident) -> Iterator[Proposal]:
         return
 
     # In a large cluster, this simulation would take longer than all the rest.
-    if len(incident.cluster.nodes) <= MAX_NODES or investigation.displacement is not None:
+    if (
+        len(incident.cluster.nodes) <= MAX_NODES_FOR_SAMPLING
+        or investigation.displacement is not None
+    ):
         with less_extra_work():
             fix = incident.tested(fix)
     failed_outcome = None if fix.complete else fix.outcome
@@ -134,14 +137,14 @@ def _is_unasked_priority(candidate: Candidate, problem: ProblemFacts) -> bool:
     return any(isinstance(edit, RaisePriority) for edit in candidate.edits)
 
 
-def has_no_claim_to_priority(candidate: Candidate, problem: ProblemFacts) -> bool:
+def raises_priority_without_reason(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether a fix raises the priority of a pod that has no reason to outrank others.
 
     It is a reason that another pod took this pod's place, or that a volume ties it to its nodes.
     """
     if not (problem.pod and problem.cluster and _is_unasked_priority(candidate, problem)):
         return False
-    return not has_claim_to_priority(
+    return not deserves_priority(
         problem.pod,
         problem.cluster.snapshot,
         problem.culprit,
@@ -149,7 +152,7 @@ def has_no_claim_to_priority(candidate: Candidate, problem: ProblemFacts) -> boo
     )
 
 
-def overturns_ranking(candidate: Candidate, problem: ProblemFacts) -> bool:
+def outbids_class_of_victims(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether a fix creates a PriorityClass only to outrank the class of its victims.
 
     Only the victims whose priority is at least that of the pod count.
@@ -168,17 +171,17 @@ def _is_own_fault(problem: ProblemFacts) -> bool:
     """Return whether the workload's own change is to blame, or will raise a request."""
     if problem.culprit is not None and problem.culprit.is_own:
         return True
-    if problem.before_change is None or problem.pod is None:
+    if problem.template_before_change is None or problem.pod is None:
         return False
     return any(
         scheduler_amount(resource, quantity)
-        > request_of(problem.before_change.spec, container.name, resource)
+        > request_of(problem.template_before_change.spec, container.name, resource)
         for container in problem.pod.spec.containers
         for resource, quantity in container.resources.requests.items()
     )
 
 
-def moves_outage(candidate: Candidate, problem: ProblemFacts) -> bool:
+def priority_moves_outage(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether a fix with a higher priority only moves the shortage to another workload.
 
     It does if a workload that is not to blame ends with too few pods, or if the workload that is to

@@ -10,11 +10,11 @@ from typing import Final
 
 from kschedx.advice.edits.edit import Edit
 from kschedx.advice.edits.workloads import RaiseQuota
-from kschedx.advice.remedies.lower_request import pods_in_rollout
+from kschedx.advice.remedies.lower_request import max_pods_in_rollout
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.base.record import replace
 from kschedx.model.api.policy import ResourceQuota
-from kschedx.model.api.quantity import full_amount
+from kschedx.model.api.quantity import unbounded_amount
 from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
@@ -26,11 +26,11 @@ from kschedx.model.cluster.quotas import (
     REPLICA_SETS,
     QuotaRefusal,
     counted_resource,
-    present_use,
     quota_use,
+    usage_in_snapshot,
 )
 from kschedx.model.cluster.round_amounts import round_up
-from kschedx.model.cluster.workload_progress import active_pods, outdated
+from kschedx.model.cluster.workload_progress import active_pods, outdated_pod_keys
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.snapshot import key_of
 
@@ -43,7 +43,9 @@ def _edits_for_refusal(
         yield _raise_quota(refusal, workload, admission)
 
 
-def missing_pods(refusal: QuotaRefusal, workload: Workload, admission: Admission) -> int:
+def count_pods_needing_quota(
+    refusal: QuotaRefusal, workload: Workload, admission: Admission
+) -> int:
     """Return for how many more pods the quota needs room, with the surge of a rollout.
 
     The result is at least 1. A quota on the number of ReplicaSets needs room for just one more.
@@ -53,8 +55,10 @@ def missing_pods(refusal: QuotaRefusal, workload: Workload, admission: Admission
     snapshot = admission.snapshot
     pods = active_pods(pods_of(snapshot, workload))
     stored = snapshot.get(type(workload), key_of(workload)) or workload
-    rolls_out = stored.template != workload.template or bool(outdated(workload, pods, snapshot))
-    most_pods = pods_in_rollout(workload, admission) if rolls_out else workload.desired_pods
+    rolls_out = stored.template != workload.template or bool(
+        outdated_pod_keys(workload, pods, snapshot)
+    )
+    most_pods = max_pods_in_rollout(workload, admission) if rolls_out else workload.desired_pods
     return max(most_pods - len(pods), 1)
 
 
@@ -63,15 +67,17 @@ def _raise_quota(refusal: QuotaRefusal, workload: Workload, admission: Admission
     snapshot = admission.snapshot
     resource = refusal.resource
     counted = counted_resource(resource)
-    before = full_amount(counted, snapshot.all(ResourceQuota)[refusal.quota].spec.hard[resource])
-    needed = refusal.used + refusal.need * missing_pods(refusal, workload, admission)
+    before = unbounded_amount(
+        counted, snapshot.all(ResourceQuota)[refusal.quota].spec.hard[resource]
+    )
+    needed = refusal.used + refusal.need * count_pods_needing_quota(refusal, workload, admission)
     edit = RaiseQuota(refusal.quota, resource, before, round_up(counted, needed), refusal.need)
 
     surge = 0 if resource == REPLICA_SETS else _largest_surge_pod(refusal, workload, admission)
     if not surge:
         return edit
     missing_replicas = workload.desired_pods - len(active_pods(pods_of(snapshot, workload)))
-    use_between_rollouts = present_use(refusal, admission) + refusal.need * missing_replicas
+    use_between_rollouts = usage_in_snapshot(refusal, admission) + refusal.need * missing_replicas
     return replace(edit, for_rollout=round_up(counted, use_between_rollouts + surge))
 
 

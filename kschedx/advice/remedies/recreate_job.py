@@ -20,7 +20,7 @@ from kschedx.model.api.workloads.named_pod import with_copied_resources
 from kschedx.replay.engine.scheduler import Scheduler
 
 
-def new_job(evidence: Evidence, scheduler: Scheduler) -> Candidate | None:
+def propose_recreating_job(evidence: Evidence, scheduler: Scheduler) -> Candidate | None:
     """Return a fix that deletes the pod's Job, if a pod with the current settings would get a node.
 
     Return None if it would not, or if the pod does not belong to a known Job of an operator.
@@ -37,7 +37,7 @@ def new_job(evidence: Evidence, scheduler: Scheduler) -> Candidate | None:
     from kschedx.advice.commands.resource_patch import ResourceFields
     from kschedx.changes.deploy.operated.pod_set_change import changed_template
 
-    pod_set = ResourceFields.of(edit.owner, pod, cluster.snapshot).pods
+    pod_set = ResourceFields.of(edit.owner, pod, cluster.snapshot).pod_set
     if pod_set is None:
         return None
     spec = changed_template(PodTemplate(spec=pod.spec), None, pod_set).spec
@@ -53,7 +53,7 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
     evidence = incident.evidence
     if evidence is None or not incident.facts.has_outdated_template:
         return
-    if fix := new_job(evidence, incident.scheduler):
+    if fix := propose_recreating_job(evidence, incident.scheduler):
         yield incident.tested(fix)
 
 

@@ -26,7 +26,7 @@ from kschedx.model.cluster.ownership import ordinal_of
 from kschedx.model.cluster.printed_commands import delete_command
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.snapshot import key_of
-from kschedx.replay.engine.causes.neighbours import PodToBeApartFrom
+from kschedx.replay.engine.causes.neighbours import PodAntiAffinityConflict
 
 if TYPE_CHECKING:
     from kschedx.advice.trials.goal import Goal
@@ -82,8 +82,8 @@ def _delete_later_replica(incident: Incident, evidence: Evidence) -> Iterator[Pr
 
     The two replicas cannot share the node because of their pod anti-affinity.
     """
-    causes = (group.cause for group in evidence.left)
-    conflicts = [cause for cause in causes if isinstance(cause, PodToBeApartFrom)]
+    causes = (group.cause for group in evidence.remaining_groups)
+    conflicts = [cause for cause in causes if isinstance(cause, PodAntiAffinityConflict)]
     if not conflicts or incident.outcomes is None or evidence.gets_new_node:
         return
     pod = evidence.pod
@@ -103,8 +103,9 @@ def _delete_later_replica(incident: Incident, evidence: Evidence) -> Iterator[Pr
 def _propose_for_stuck_rollout(goal: Goal) -> Iterator[Proposal]:
     """Yield the deletion of the pods that a foreseen rollout would wait for in vain."""
     stuck = goal.rollout
-    # With `doubted_pods`, the rollout is stuck only on the assumption that they never recover.
-    if stuck is not None and not stuck.worst.doubted_pods:
+    # With `pods_assumed_not_to_recover`, the rollout is stuck only on the assumption that they
+    # never recover.
+    if stuck is not None and not stuck.worst.pods_assumed_not_to_recover:
         yield from _stuck_pod_edits(stuck)
         yield from _delete_outdated_pod_after_script(goal, stuck)
 
@@ -152,7 +153,7 @@ def _delete_outdated_pod_after_script(goal: Goal, stuck: StuckRollout) -> Iterat
     if not (script and live and stuck.item.has_ordinals):
         return
     is_created_by_script = live.created > 0
-    if is_created_by_script and live in stuck.worst.old:
+    if is_created_by_script and live in stuck.worst.old_pods:
         edit = RecreatePods((live.key,))
         yield Trial((edit,), scenario=script.scenario.followed_by_deletion(live.pod))
 

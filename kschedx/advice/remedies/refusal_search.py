@@ -23,35 +23,38 @@ from kschedx.advice.edits.edit import (
     Wording,
     apply_all,
     apply_to_workload,
-    kind_of,
+    remedy_kind_of,
 )
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.nodes import NodeEdit
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.edits.workloads import RaiseQuota, ReduceReplicas, SetStrategy
 from kschedx.advice.harm import forbidden_reason
-from kschedx.advice.prices import price_for_own_pod
-from kschedx.advice.remedies.autoscaler.pools import is_up_to, node_pool_fixes
+from kschedx.advice.prices import with_price_and_context
+from kschedx.advice.remedies.autoscaler.pools import adds_autoscaled_node, karpenter_pool_fixes
 from kschedx.advice.remedies.diagnosis_steps.proposals import Proposals
-from kschedx.advice.remedies.lower_request import lower_without_surge
+from kschedx.advice.remedies.lower_request import lower_request_without_surge
 from kschedx.advice.remedies.node_search.edit_sets import is_fixable
 from kschedx.advice.remedies.node_search.search import Hints, solve_pod
-from kschedx.advice.remedies.raise_quota import missing_pods
+from kschedx.advice.remedies.raise_quota import count_pods_needing_quota
 from kschedx.advice.remedies.stop_old_pod_first import leaner_strategies
 from kschedx.advice.remedies.table import remedies
 from kschedx.advice.remedies.take_back_culprit import edits_to_take_back
-from kschedx.advice.remedies.waiting_for_quota import full_quotas, waiting_for_quotas
+from kschedx.advice.remedies.waiting_for_quota import (
+    full_quota_refusals,
+    workloads_waiting_for_quotas,
+)
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.trials.amounts import fitted, least
-from kschedx.advice.trials.goal import Goal, Tried
-from kschedx.advice.trials.outcomes import with_new_nodes
+from kschedx.advice.trials.amounts import fit_amounts, minimize_amounts
+from kschedx.advice.trials.goal import Goal, SimulatedTrial
+from kschedx.advice.trials.outcomes import with_node_join_times
 from kschedx.advice.trials.review import Review
 from kschedx.advice.trials.search import SearchLimits, Solver, Trial, search
 from kschedx.advice.wording.fixes import wording_for
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.base.work import Allowance, SearchKind
-from kschedx.changes.detection.detectors.stuck import stuck_workload
+from kschedx.changes.detection.detectors.stuck import stuck_workload_risk
 from kschedx.changes.detection.result import AssessmentOptions
 from kschedx.changes.scenarios.pending_pod import evidence_of
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
@@ -63,7 +66,7 @@ from kschedx.model.api.policy import LimitRange, ResourceQuota
 from kschedx.model.api.scheduling import PriorityClass
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.named_objects import NAMED, NO_SERVICE_ACCOUNT
+from kschedx.model.cluster.named_objects import KINDS_BY_REFUSAL_CODE, NO_SERVICE_ACCOUNT
 from kschedx.model.cluster.ownership import Owner, pods_of
 from kschedx.model.cluster.pod_creation import CreationRefusal
 from kschedx.model.cluster.quotas import QuotaRefusal, counted_resource, next_quota_refusals
@@ -110,7 +113,7 @@ class _Trial(Trial, kw_only=True):
     """The trial's last edits, if they are for pods that are accepted but then get no node."""
 
 
-def edits_against(
+def edits_against_refusal(
     refusal: CreationRefusal, workload: Workload, admission: Admission
 ) -> Iterator[Edit]:
     """Yield the edits of all remedies that end one refusal."""
@@ -153,9 +156,9 @@ class RefusalSolver(Solver[_Trial]):
         self._is_in_backoff = has_failed and not workload.runs_to_completion
         self._is_standalone = goal is None
         """Whether the search is for this workload alone, and not for a risk of a user's change."""
-        quota_refusals = [] if goal else full_quotas(workload, snapshot, plane)
+        quota_refusals = [] if goal else full_quota_refusals(workload, snapshot, plane)
         quotas = [refusal.quota for refusal in quota_refusals]
-        self._competitors = waiting_for_quotas(quotas, workload, snapshot, plane)
+        self._competitors = workloads_waiting_for_quotas(quotas, workload, snapshot, plane)
         """The other workloads that wait for the same quota, and so are in the simulation too."""
         self._goal = goal or (self._standalone_goal(snapshot) if can_simulate else None)
         """What simulates the edits; None if only admission can be replayed."""
@@ -181,16 +184,18 @@ class RefusalSolver(Solver[_Trial]):
         steps = (Apply((workload, *competitors)), Settle())
         change = Change(steps, frozenset(owners), setup=(MarkNew(owners),))
         simulated = PlainChange(self._plane, snapshot, change).simulate()
-        return Goal(stuck_workload(owner), simulated, AssessmentOptions(looks_ahead=False))
+        return Goal(stuck_workload_risk(owner), simulated, AssessmentOptions(looks_ahead=False))
 
     @property
     def _wanted_pods(self) -> int:
         """The number of pods of all workloads that the fixes are for."""
-        with_same_cause = [other.item() for other in self._goal.alike] if self._goal else []
+        with_same_cause = (
+            [other.workload_after() for other in self._goal.same_cause_goals] if self._goal else []
+        )
         workloads = (self._workload, *with_same_cause, *self._competitors)
         return sum(workload.desired_pods for workload in workloads if workload)
 
-    def _simulate(self, edits: Edits) -> Tried:
+    def _simulate(self, edits: Edits) -> SimulatedTrial:
         assert self._goal is not None
         return self._goal.simulate(Trial(edits, owner=Owner.of(self._workload)))
 
@@ -212,7 +217,7 @@ class RefusalSolver(Solver[_Trial]):
                 edits_to_take_back(
                     changes, self._pod, self._cluster, self._plane, self._is_admitted
                 )
-                for changes in investigation.culprit.ways_back
+                for changes in investigation.culprit.undo_alternatives
             ]
         if investigation is None and (refusals := self._refusals(())):
             investigation = self._investigate(refusals[0], self._workload)
@@ -239,7 +244,7 @@ class RefusalSolver(Solver[_Trial]):
         elif refusals := self._refusals(()):
             yield from self._extend_trial(_Trial(()), refusals[0])
             admission = Admission(self._cluster.snapshot, self._plane.server)
-            edits = lower_without_surge(refusals[0], self._workload, admission)
+            edits = lower_request_without_surge(refusals[0], self._workload, admission)
             if edits and self._is_standalone and not self._has_lower_request:
                 yield _Trial(edits)
         for alternatives in self._ways_back:
@@ -259,14 +264,14 @@ class RefusalSolver(Solver[_Trial]):
             if not edits:
                 return None
         else:
-            edits = fitted(first_step, self._reaches_goal, self._wanted_pods)
+            edits = fit_amounts(first_step, self._reaches_goal, self._wanted_pods)
             edits = edits or self._with_second_step(first_step)
         if not edits:
             # No amounts reach the goal, so the fix only gets the pods accepted.
             if self._is_rollout and trial.edits[0].changes_strategy:
                 return None
             if self._outcome(()):
-                edits = least(trial.edits, self._is_admitted)
+                edits = minimize_amounts(trial.edits, self._is_admitted)
         edits = tuple(map(self._with_spare_quota, edits))
 
         fix = self._with_all_victims(self._tested(edits or trial.edits))
@@ -274,7 +279,7 @@ class RefusalSolver(Solver[_Trial]):
         has_second_step = not set(fix.codes) <= {edit.code for edit in first_step}
         if has_second_step:
             fix = fix.with_rows(*self._explain_second_step(first_step))
-        kind = kind_of(first_step)  # a second step does not change what the fix is about
+        kind = remedy_kind_of(first_step)  # a second step does not change what the fix is about
         return replace(
             fix, stated_kind=kind if kind.is_repair else None, repairs_cause=kind.is_repair
         )
@@ -292,7 +297,7 @@ class RefusalSolver(Solver[_Trial]):
         """Add room for the next rollout to a raised quota. Other edits stay as they are."""
         if not isinstance(edit, RaiseQuota):
             return edit
-        raised = edit.with_room_to_roll()
+        raised = edit.with_room_for_rollout()
         if self._goal is not None and self._goal.rollout is None:
             # That room goes to the pods that the change stops, so the fix must not promise it.
             raised = replace(raised, for_rollout=0)
@@ -308,12 +313,14 @@ class RefusalSolver(Solver[_Trial]):
         snapshot = self._goal.cluster.snapshot
         admission = Admission(snapshot, self._plane.server)
         needed = 0
-        for other in waiting_for_quotas([edit.quota], self._workload, snapshot, self._plane):
+        for other in workloads_waiting_for_quotas(
+            [edit.quota], self._workload, snapshot, self._plane
+        ):
             if Owner.of(other) in self._goal.run.world.subjects:
                 continue
-            for refusal in full_quotas(other, snapshot, self._plane):
+            for refusal in full_quota_refusals(other, snapshot, self._plane):
                 if (refusal.quota, refusal.resource) == (edit.quota, edit.resource):
-                    needed += refusal.need * missing_pods(refusal, other, admission)
+                    needed += refusal.need * count_pods_needing_quota(refusal, other, admission)
         if not needed:
             return edit
         return replace(edit, after=round_up(counted_resource(edit.resource), edit.after + needed))
@@ -359,14 +366,18 @@ class RefusalSolver(Solver[_Trial]):
                     continue
                 earlier = of_same_field[0]
                 if isinstance(earlier, RaiseQuota):
-                    last_edit = replace(edit.for_more(self._wanted_pods), before=earlier.before)
+                    last_edit = replace(
+                        edit.for_more_pods(self._wanted_pods), before=earlier.before
+                    )
             kept_edits = (other for other in trial.edits if other not in of_same_field)
             yield _Trial((*kept_edits, last_edit), addressed=addressed)
 
     def _possible_edits(self, trial: _Trial, refusal: CreationRefusal) -> list[Edit]:
         """Return the edits that may end a refusal which remains after the trial's edits."""
         workload, snapshot = self._apply(trial.edits)
-        edits = list(edits_against(refusal, workload, Admission(snapshot, self._plane.server)))
+        edits = list(
+            edits_against_refusal(refusal, workload, Admission(snapshot, self._plane.server))
+        )
         if refusal.code.endswith("-missing"):
             # The name of the missing object may be misspelt, which the diagnosis finds out.
             steps = Proposals(self._investigate(refusal, workload)).manual_steps
@@ -401,7 +412,9 @@ class RefusalSolver(Solver[_Trial]):
         # that another workload has reported only leaves the outcome not checked.
         refusals = [
             refusal
-            for refusal in self._plane.refusals.of(workload, admission, self._recorded_for)
+            for refusal in self._plane.refusals.for_workload(
+                workload, admission, self._recorded_for
+            )
             if refusal.is_certain or (refusal.report and not refusal.reporter)
         ]
         if refusals:
@@ -454,8 +467,8 @@ class RefusalSolver(Solver[_Trial]):
             return fix
         before = self._plane.initial_state(self._cluster.snapshot)
         experiment = Experiment(self._plane, before, snapshot, Owner.of(workload), workload)
-        experiment = with_new_nodes(experiment, fix.edits)
-        outcome = experiment.outcome() if fix.evicts or experiment.late else None
+        experiment = with_node_join_times(experiment, fix.edits)
+        outcome = experiment.outcome() if fix.evicts or experiment.late_nodes else None
         is_same_end = outcome is not None and outcome.reaches_goal == fix.complete
         return fix.with_outcome(outcome) if is_same_end else fix
 
@@ -490,31 +503,36 @@ class RefusalSolver(Solver[_Trial]):
         """Return the harmless fixes for a pod that is Pending in the simulation of `first_step`."""
         proposals = Proposals(investigate(replace(evidence, planned=True)))
         scaling = self._plane.autoscaling
-        autoscaler = scaling and scaling.of(self._cluster)
+        autoscaler = scaling and scaling.model_for(self._cluster)
 
         def allows(edits: Edits) -> bool:
             fields = set(map(_edited_field, edits))
             changes_other_fields = fields.isdisjoint(map(_edited_field, first_step))
             can_be_made = all(_edits_real_object(edit, self._cluster.nodes) for edit in edits)
             if autoscaler:
-                can_be_made &= not any(is_up_to(autoscaler, edit, self._cluster) for edit in edits)
+                can_be_made &= not any(
+                    adds_autoscaled_node(autoscaler, edit, self._cluster) for edit in edits
+                )
             return changes_other_fields and can_be_made and proposals.proposer.allows(edits)
 
-        hints = Hints(proposals.edits, allows, never_met=evidence.oversized_resources)
+        hints = Hints(proposals.edits, allows, oversized_resources=evidence.oversized_resources)
         scheduler = self._plane.scheduler_for(self._pod)
         results = solve_pod(evidence.attempt, evidence.cluster, scheduler, hints, Review())
         fixes = [fix for fix in results if not fix.harm]
         if scaling:
             cluster = evidence.cluster
-            pool_changes = node_pool_fixes(evidence.pod, cluster, scaling.of(cluster)).items
+            pool_changes = karpenter_pool_fixes(
+                evidence.pod, cluster, scaling.model_for(cluster)
+            ).items
             if pool_changes:
                 fixes.insert(0, pool_changes[0])
         return fixes
 
     def _combine_steps(self, first: Edits, second: Edits) -> Edits:
         """Return both steps with the mildest amounts that work; empty if they make no good fix."""
-        combined = fitted((*first, *second), self._reaches_goal, self._wanted_pods)
-        # `fitted` drops needless edits. If it drops the first, the rest is another fix by itself.
+        combined = fit_amounts((*first, *second), self._reaches_goal, self._wanted_pods)
+        # `fit_amounts` drops needless edits. If it drops the first, the rest is another fix by
+        # itself.
         keeps_first_step = combined and combined[0].code == first[0].code
         return combined if keeps_first_step and not self._tested(combined).harm else ()
 
@@ -534,7 +552,7 @@ def _edits_real_object(edit: Edit, nodes: Container[str]) -> bool:
     A simulation has nodes and pods of its own, which the user cannot edit.
     """
     if isinstance(edit, AddNode):
-        return edit.like in nodes
+        return edit.copied_node in nodes
     return isinstance(edit, PodEdit) or (isinstance(edit, NodeEdit) and edit.node in nodes)
 
 
@@ -555,9 +573,9 @@ def _edited_field(edit: Edit) -> object:
     return edit
 
 
-def for_refused_pod(goal: Goal, owner: Owner, review: Review) -> Iterator[Candidate]:
+def fixes_for_refused_pods(goal: Goal, owner: Owner, review: Review) -> Iterator[Candidate]:
     """Yield the fixes for the workload `owner`, whose pods are refused after the user's change."""
-    workload = goal.rollout.worst.item if goal.rollout else goal.item(owner)
+    workload = goal.rollout.worst.item if goal.rollout else goal.workload_after(owner)
     if workload is None:
         return
     # Admission sees the limits and classes as the change leaves them.
@@ -570,12 +588,12 @@ def for_refused_pod(goal: Goal, owner: Owner, review: Review) -> Iterator[Candid
     solver = RefusalSolver(workload, snapshot, goal.run.scenario.control_plane, goal)
     # It is no fix to recreate a class or a ServiceAccount that the change deletes.
     deletes_named_object = any(
-        before.all(kind).keys() - after.all(kind).keys() for kind in NAMED.values()
+        before.all(kind).keys() - after.all(kind).keys() for kind in KINDS_BY_REFUSAL_CODE.values()
     )
     for fix in solver.solve(review):
         if fix.harm or (deletes_named_object and fix.remedy_kind is RemedyKind.CREATE_MISSING):
             continue
         if not fix.replayed:
-            yield price_for_own_pod(fix, wording_for(goal.pod(owner), goal.cluster, new=True))
+            yield with_price_and_context(fix, wording_for(goal.pod(owner), goal.cluster, new=True))
         elif fix.complete or not goal.simulate(Trial(fix.edits, owner=owner)).refusals:
             yield fix

@@ -35,8 +35,8 @@ class RaiseDefaultLimit(Edit):
     code: ClassVar[str] = "raise-default-limit"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.RAISE_LIMIT
     cost: ClassVar[Cost] = Cost.REPAIRED
-    ask: ClassVar[str] = "an administrator of the cluster"
-    edits_kind: ClassVar[type[Object] | None] = LimitRange
+    approver: ClassVar[str] = "an administrator of the cluster"
+    raised_limit_kind: ClassVar[type[Object] | None] = LimitRange
     drawback: ClassVar[str] = "each new container of the namespace without a limit may use as much"
     name: str
     resource: str
@@ -72,8 +72,8 @@ class RaiseMaximum(Edit):
     code: ClassVar[str] = "raise-limit-range"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.RAISE_LIMIT
     cost: ClassVar[Cost] = Cost.REPAIRED
-    ask: ClassVar[str] = "an administrator of the cluster"
-    edits_kind: ClassVar[type[Object] | None] = LimitRange
+    approver: ClassVar[str] = "an administrator of the cluster"
+    raised_limit_kind: ClassVar[type[Object] | None] = LimitRange
     namespace: str
     name: str
     place: int
@@ -111,10 +111,10 @@ def _edits_for_refusal(
 ) -> Iterator[Edit]:
     if not (isinstance(refusal, ResourceRefusal) and refusal.name):
         return
-    if refusal.code == "resources-invalid" and refusal.injected:
+    if refusal.code == "resources-invalid" and refusal.injected_container:
         # The LimitRange's default limit clashes with an injected container's request. No edit of
         # the template reaches that container, so the default has to rise.
-        yield RaiseDefaultLimit(refusal.name, refusal.resource, refusal.accepted["limits"])
+        yield RaiseDefaultLimit(refusal.name, refusal.resource, refusal.accepted_amounts["limits"])
     elif stored := admission.snapshot.get(LimitRange, f"{workload.namespace}/{refusal.name}"):
         yield from _higher_maxima(stored, refusal.resource, next_pod_of(workload, admission))
 
@@ -137,7 +137,7 @@ def _higher_maxima(stored: LimitRange, resource: str, pod: Pod) -> Iterator[Edit
             yield RaiseMaximum(stored.namespace, stored.name, place, resource, before, after)
 
 
-def raises_standing_maximum(candidate: Candidate, problem: ProblemFacts) -> bool:
+def raises_older_maximum(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether a fix raises a maximum that is older than the amounts which exceed it."""
     if not any(isinstance(edit, RaiseMaximum) for edit in candidate.edits):
         return False
@@ -150,8 +150,8 @@ def raises_standing_maximum(candidate: Candidate, problem: ProblemFacts) -> bool
 
     # Pods that were admitted with the same amounts show that the maximum came later.
     earlier_specs = [pod.spec for pod in pods_of(problem.cluster.snapshot, workload)]
-    if problem.before_change is not None:
-        earlier_specs.append(problem.before_change.spec)
+    if problem.template_before_change is not None:
+        earlier_specs.append(problem.template_before_change.spec)
     wanted = _container_resources(workload.template.spec)
     return all(_container_resources(spec) != wanted for spec in earlier_specs)
 

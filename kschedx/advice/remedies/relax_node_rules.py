@@ -3,8 +3,8 @@
 For example, a pod selects `pool=gpu-v1`, and the nodes now have `pool=gpu-v2`. The edits select the
 other value, or remove the selector. A fix that drops a rule is shown by default only if no node
 matches the rule, if the workload's own change has added it, or if the cloud has no more such nodes.
-`drops_met_rule` and `goes_around_pool` are the tests by which `advice/rules.py` holds such a fix
-back.
+`drops_rule_that_a_node_meets` and `bypasses_pool_that_can_grow` are the tests by which
+`advice/rules.py` holds such a fix back.
 """
 
 from __future__ import annotations
@@ -20,10 +20,10 @@ from kschedx.advice.edits.nodes import LabelNode
 from kschedx.advice.edits.placement import DropNodeAffinity, DropNodeSelector, WidenNodeAffinity
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.trials.culprit import DROPS_NODE_RULE, drops_new_rule, takes_back
+from kschedx.advice.trials.culprit import DROPS_NODE_RULE, drops_new_rule, takes_back_culprit
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.incident import Proposal
-from kschedx.base.similar import near_names
+from kschedx.base.similar import typos_and_variants
 from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.model.api.pod import Pod
@@ -34,7 +34,7 @@ from kschedx.model.cluster.placement import HOSTNAME, RequiredNodeAffinity
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.karpenter import NODE_POOL
 from kschedx.model.ecosystem.node_groups import KARPENTER
-from kschedx.model.ecosystem.operator_pods import DATA_ON_NODE
+from kschedx.model.ecosystem.operator_pods import DATA_ON_NODE_LABELS
 from kschedx.replay.autoscalers.scale_up import Obstacle
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes.placement import FailedRequirement, NodeAffinityMismatch
@@ -76,7 +76,7 @@ def _may_mean_value_of_node(failed: FailedRequirement, rejected: PodAndRejecting
         return False
     pod = rejected.pod.pod
     selected = pod.spec.node_selector[failed.key]
-    if near_names(selected, [failed.found]):
+    if typos_and_variants(selected, [failed.found]):
         return True
 
     # A pod that runs there with the same selector proves that the node had the selected value.
@@ -99,7 +99,7 @@ def _drop_affinity_to_named_nodes(attempt: Attempt, _: ClusterView) -> Iterator[
 
 def has_data_on_node(pod: Pod) -> bool:
     """Return whether an operator has tied the pod to the node that has its data."""
-    keeps_data = not DATA_ON_NODE.isdisjoint(pod.labels.items())
+    keeps_data = not DATA_ON_NODE_LABELS.isdisjoint(pod.labels.items())
     return keeps_data and bool(pod.spec.node_selector.get(HOSTNAME) or target_node_of(pod))
 
 
@@ -116,7 +116,7 @@ def _drop_node_affinity(pod: Pod) -> Iterator[Edit]:
     yield DropNodeAffinity(" or ".join(map(show_node_term, terms)), keys)
 
 
-def drops_met_rule(candidate: Candidate, problem: ProblemFacts) -> bool:
+def drops_rule_that_a_node_meets(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether a fix drops a selector or affinity that is not new, and matches a node."""
     evidence = problem.evidence
     if evidence is None or candidate.repairs_cause:
@@ -130,7 +130,7 @@ def drops_met_rule(candidate: Candidate, problem: ProblemFacts) -> bool:
     return any(affinity.matches(node) for node in evidence.cluster.nodes.values())
 
 
-def goes_around_pool(candidate: Candidate, problem: ProblemFacts) -> bool:
+def bypasses_pool_that_can_grow(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether a fix sends the pod to other nodes, although its own node pool can grow.
 
     The pool can grow if another fix, which raises a limit, solves the problem.
@@ -138,7 +138,7 @@ def goes_around_pool(candidate: Candidate, problem: ProblemFacts) -> bool:
     opens_other_nodes = any(
         isinstance(edit, (*DROPS_NODE_RULE, LabelNode)) for edit in candidate.edits
     )
-    if not opens_other_nodes or candidate.repairs_cause or takes_back(candidate, problem):
+    if not opens_other_nodes or candidate.repairs_cause or takes_back_culprit(candidate, problem):
         return False
     repairs = (other for other in problem.others if other.complete and other.repairs_cause)
     return any(repair.remedy_kind is RemedyKind.RAISE_LIMIT for repair in repairs)

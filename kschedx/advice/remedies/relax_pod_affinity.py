@@ -19,8 +19,8 @@ from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.placement import HOSTNAME, REGION, ZONE
 from kschedx.replay.engine.causes.neighbours import (
     AffinityLabelMissing,
-    NoPodToBeNear,
-    PodToBeApartFrom,
+    PodAffinityNotMet,
+    PodAntiAffinityConflict,
 )
 
 _WIDER_KEYS: Final = {HOSTNAME: (ZONE,), ZONE: (REGION,), REGION: ()}
@@ -31,14 +31,16 @@ Smaller domains come first. For a key that is not listed, zone and region are us
 """
 
 
-def _widen_or_drop_affinity(cause: NoPodToBeNear, rejected: PodAndRejectingNode) -> Iterator[Edit]:
+def _widen_or_drop_affinity(
+    cause: PodAffinityNotMet, rejected: PodAndRejectingNode
+) -> Iterator[Edit]:
     for wider_key in _WIDER_KEYS.get(cause.topology_key, (ZONE, REGION)):
         if wider_key in rejected.node.labels:
             yield WidenPodAffinity(cause.topology_key, wider_key, cause.selector)
     yield DropPodAffinity(cause.topology_key, cause.selector, anti=False)
 
 
-def _drop_anti_affinity(cause: PodToBeApartFrom, _: PodAndRejectingNode) -> Iterator[Edit]:
+def _drop_anti_affinity(cause: PodAntiAffinityConflict, _: PodAndRejectingNode) -> Iterator[Edit]:
     yield DropPodAffinity(cause.topology_key, cause.selector, anti=True)
 
 
@@ -57,7 +59,9 @@ def _loosen_anti_affinity_of_replicas(incident: Incident) -> Iterator[Proposal]:
         return
     if incident.facts.is_cluster_assumed:
         return  # the real cluster may well have a node for each replica
-    if not any(isinstance(group.cause, PodToBeApartFrom) for group in evidence.left):
+    if not any(
+        isinstance(group.cause, PodAntiAffinityConflict) for group in evidence.remaining_groups
+    ):
         return
 
     if incident.facts.waits_for_old_pods:
@@ -77,7 +81,7 @@ def _limit_to_own_revision(workload: Rollable) -> Edits:
     if not anti_affinity:
         return ()
     terms = [term for term in anti_affinity.required if label not in term.match_label_keys]
-    edits = (CountOwnRevision(term.topology_key, label, apart=True) for term in terms)
+    edits = (CountOwnRevision(term.topology_key, label, in_anti_affinity=True) for term in terms)
     return tuple(dict.fromkeys(edits))
 
 
@@ -99,8 +103,8 @@ def with_preferred_anti_affinity(workload: Rollable) -> Iterator[Edits]:
 REMEDY: Final = Remedy(
     propose=_loosen_anti_affinity_of_replicas,
     against_rejection={
-        NoPodToBeNear: _widen_or_drop_affinity,
-        PodToBeApartFrom: _drop_anti_affinity,
+        PodAffinityNotMet: _widen_or_drop_affinity,
+        PodAntiAffinityConflict: _drop_anti_affinity,
         AffinityLabelMissing: _drop_affinity,
     },
 )

@@ -21,7 +21,7 @@ from kschedx.model.api.pod import Pod, TopologySpreadConstraint
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.names import topology_word
 from kschedx.model.cluster.ownership import revision_label_of
-from kschedx.model.cluster.placement import is_hard
+from kschedx.model.cluster.placement import is_hard_spread
 from kschedx.replay.engine.causes.neighbours import SkewTooLarge, SpreadLabelMissing
 
 _SCHEDULE_ANYWAY: Final = "ScheduleAnyway"
@@ -35,7 +35,7 @@ class RaiseMaxSkew(SpreadEdit, CountEdit):
     before: int
     after: int
 
-    def for_more(self, pods: int) -> Self:
+    def for_more_pods(self, pods: int) -> Self:
         return replace(self, after=self.after + pods)
 
     @property
@@ -43,7 +43,9 @@ class RaiseMaxSkew(SpreadEdit, CountEdit):
         return f"raise maxSkew over {self.topology_key} from {self.before} to {self.after}"
 
     def describe(self, wording: Wording) -> str:
-        has_several_rules = sum(map(is_hard, wording.pod.spec.topology_spread_constraints)) > 1
+        has_several_rules = (
+            sum(map(is_hard_spread, wording.pod.spec.topology_spread_constraints)) > 1
+        )
         which_rule = f" for each {topology_word(self.topology_key)}" if has_several_rules else ""
         return f"raise maxSkew{which_rule} from {self.before} to {self.after}"
 
@@ -66,7 +68,7 @@ class SpreadIfPossible(SpreadEdit):
 
     code: ClassVar[str] = "spread-if-possible"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.RELAX_RULE
-    gives_up: ClassVar[bool] = True
+    removes_placement_rule: ClassVar[bool] = True
 
     @property
     def message(self) -> str:
@@ -86,7 +88,7 @@ class SpreadIfPossible(SpreadEdit):
     def apply_to_pod(self, pod: Pod) -> Pod:
         constraints = pod.spec.topology_spread_constraints
         has_preference = any(
-            constraint.topology_key == self.topology_key and not is_hard(constraint)
+            constraint.topology_key == self.topology_key and not is_hard_spread(constraint)
             for constraint in constraints
         )
         # The API server rejects two constraints with the same topologyKey and whenUnsatisfiable.
@@ -120,10 +122,10 @@ def _loosen_all_constraints(incident: Incident) -> Iterator[Proposal]:
         edits = (
             CountOwnRevision(rule.topology_key, label)
             for rule in spec.topology_spread_constraints
-            if is_hard(rule) and label not in rule.match_label_keys
+            if is_hard_spread(rule) and label not in rule.match_label_keys
         )
         yield tuple(dict.fromkeys(edits))
-    yield HonorTaints.for_all(spec)
+    yield HonorTaints.for_each_topology_key(spec)
 
 
 REMEDY: Final = Remedy(

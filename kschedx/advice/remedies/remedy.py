@@ -31,7 +31,12 @@ RejectionProposer = Callable[[Any, PodAndRejectingNode], Iterable[Edit]]
 """A function that takes the cause for which a node rejects a pod, and yields edits against it."""
 
 
-LACKS_PODS: Final = (RiskCode.STUCK, RiskCode.REFUSED, RiskCode.LOSS, RiskCode.NO_RESTART)
+RISKS_OF_MISSING_PODS: Final = (
+    RiskCode.STUCK,
+    RiskCode.REFUSED,
+    RiskCode.LOSS,
+    RiskCode.NO_RESTART,
+)
 """The risks that can come from a pod which is not created, gets no node, or does not start."""
 
 

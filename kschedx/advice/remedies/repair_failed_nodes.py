@@ -22,7 +22,7 @@ from kschedx.advice.trials.search import Trial
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
 from kschedx.changes.scenarios.failure import SimulatedFailure
-from kschedx.changes.scenarios.missing_pods import unreachable_volume
+from kschedx.changes.scenarios.missing_pods import describe_unreachable_volume
 from kschedx.changes.verdicts.risk import Risk, RiskCode
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.node import Node
@@ -39,7 +39,7 @@ from kschedx.replay.simulate.stopped_actors import runs_etcd
 from kschedx.replay.simulate.world import World
 
 
-def for_held_pods(goal: Goal) -> Iterator[Trial]:
+def propose_out_of_service_taint(goal: Goal) -> Iterator[Trial]:
     """Yield a trial of the same failure, in which the failed nodes get the out-of-service taint.
 
     That helps if their pods are never evicted, or stay Terminating and block their replacements.
@@ -49,15 +49,19 @@ def for_held_pods(goal: Goal) -> Iterator[Trial]:
         return
     world = run.world
     failure = run.scenario
-    # `never_tainted` has the failed nodes that get no NoExecute taint, so that their pods stay.
-    if world.never_tainted or goal.owner in map(world.store.workload_of, run.held_pods):
+    # `why_no_eviction` has the failed nodes that get no NoExecute taint, so that their pods stay.
+    if world.why_no_eviction or goal.owner in map(
+        world.store.workload_of, run.pods_blocking_replacements
+    ):
         repaired = replace(failure, step=replace(failure.step, out_of_service=True))
         yield Trial((RepairFailedNodes(),), scenario=repaired)
 
 
 def has_volume_in_lost_zone(goal: Goal) -> bool:
     """Return whether the workload has a volume that only the nodes of a lost zone can reach."""
-    return bool(goal.run.world.lost_zones and unreachable_volume(goal.run.world, goal.owner))
+    return bool(
+        goal.run.world.lost_zones and describe_unreachable_volume(goal.run.world, goal.owner)
+    )
 
 
 def advice_for_failure(risk: Risk, world: World) -> Iterator[Candidate]:
@@ -76,7 +80,7 @@ def advice_for_failure(risk: Risk, world: World) -> Iterator[Candidate]:
             "nodes of etcd and of the control plane" if has_etcd_nodes else "control-plane nodes"
         )
         action = f"Run three {members}, each in another zone"
-    elif loss and world.failed_nodes and unreachable_volume(world, loss.owner):
+    elif loss and world.failed_nodes and describe_unreachable_volume(world, loss.owner):
         action = _action_for_lost_volume(loss, world)
     if action:
         yield Candidate.of_manual_step(ManualStep(action))
@@ -149,4 +153,4 @@ class RepairFailedNodes(Edit):
         )
 
 
-REMEDY: Final = Remedy(against_risk={RiskCode.LOSS: for_held_pods})
+REMEDY: Final = Remedy(against_risk={RiskCode.LOSS: propose_out_of_service_taint})

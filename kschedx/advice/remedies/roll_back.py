@@ -16,13 +16,13 @@ from kschedx.advice.remedies.diagnosis_steps.proposals import proposals_for
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.incident import Incident, Proposal
-from kschedx.advice.trials.outcomes import Outcomes
+from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.diagnosis.explain.situation import LACKS_A_NODE
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.needs import RETRY_SECONDS
 from kschedx.model.cluster.ownership import rollable_owner
-from kschedx.model.cluster.revisions import is_first_of_revision
+from kschedx.model.cluster.revisions import is_in_unproven_rollout
 
 
 def _propose(incident: Incident) -> Iterator[Proposal]:
@@ -39,7 +39,7 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
         return
 
     lacks_node = evidence.situation in LACKS_A_NODE
-    stops_new_revision = lacks_node and is_first_of_revision(
+    stops_new_revision = lacks_node and is_in_unproven_rollout(
         evidence.pod, workload, evidence.cluster, RETRY_SECONDS
     )
     is_suggested = any(step.edits == (undo,) for step in proposals_for(investigation).manual_steps)
@@ -50,7 +50,7 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
 
 
 def rollback_fix(
-    undo: UndoRollout, pod: Pod, workload: Rollable, outcomes: Outcomes
+    undo: UndoRollout, pod: Pod, workload: Rollable, outcomes: OutcomeSimulator
 ) -> Candidate | None:
     """Simulate the rollback, and return it as a fix; None if it leaves pods Pending.
 
@@ -73,7 +73,7 @@ def _rolls_back(candidate: Candidate) -> bool:
     return any(type(edit) is UndoRollout for edit in candidate.all_edits)
 
 
-def rolls_back_innocent(candidate: Candidate, problem: ProblemFacts) -> bool:
+def rolls_back_blameless_revision(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether a fix rolls the workload back, although another object is to blame."""
     return problem.culprit is not None and not problem.culprit.is_own and _rolls_back(candidate)
 

@@ -12,11 +12,11 @@ from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.manual import ManualStep, reading_step
 from kschedx.advice.edits.rollback import UndoRollout
 from kschedx.advice.kubectl import checks
-from kschedx.advice.prices import price_for_own_pod
-from kschedx.advice.remedies.provide_keys import use_existing_keys
+from kschedx.advice.prices import with_price_and_context
+from kschedx.advice.remedies.provide_keys import suggest_existing_keys
 from kschedx.advice.remedies.roll_back import rollback_fix
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.trials.outcomes import Outcomes
+from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.wording.fixes import wording_for
 from kschedx.base.words import inflect, join_few_names
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
@@ -35,10 +35,10 @@ def advice_for_rollout(stuck: StuckRollout, fixes: Sequence[Candidate]) -> Itera
     stuck_pod = stuck.worst.stuck_pod
     obstacle = stuck.worst.world.cannot_start.get(stuck_pod.uid) if stuck_pod else None
     if obstacle:
-        yield from map(Candidate.of_manual_step, use_existing_keys(obstacle.keys))
+        yield from map(Candidate.of_manual_step, suggest_existing_keys(obstacle.keys))
 
 
-def rollback_of(stuck: StuckRollout) -> Iterator[Candidate]:
+def rollback_for_stuck_rollout(stuck: StuckRollout) -> Iterator[Candidate]:
     """Yield the rollback of a rollout that is under way, as `kschedx why` would offer it."""
     rollout = stuck.worst.rollout
     live = stuck.worst.stuck_pod
@@ -47,12 +47,12 @@ def rollback_of(stuck: StuckRollout) -> Iterator[Candidate]:
     pod = live.pod if live is not None and live.key in rollout.snapshot.all(Pod) else stuck.pod
     if not undo:
         return
-    outcomes = Outcomes(rollout.control_plane, stuck.cluster)
+    outcomes = OutcomeSimulator(rollout.control_plane, stuck.cluster)
     if fix := rollback_fix(undo, pod, stuck.item, outcomes):
-        yield price_for_own_pod(fix, wording_for(pod, stuck.cluster))
+        yield with_price_and_context(fix, wording_for(pod, stuck.cluster))
 
 
-def steps_to_go_on(rollout: StuckRollout) -> Iterator[Candidate]:
+def steps_to_continue_rollout(rollout: StuckRollout) -> Iterator[Candidate]:
     """Yield what a person must do for a rollout that is not stuck, but does not go on by itself.
 
     Its controller either waits for something outside the simulation, or for the old pods to be
@@ -71,8 +71,8 @@ def steps_to_go_on(rollout: StuckRollout) -> Iterator[Candidate]:
 def _failing_pods(stuck: StuckRollout) -> list[LivePod]:
     """Return the pods of the snapshot that stop the rollout by not being Ready."""
     run = stuck.worst
-    unready = run.world.initial.unready.of(run.owner)
-    return run.doubted_pods or [live for live in unready if live == run.stuck_pod]
+    unready = run.world.initial.unready.failing_pods_of(run.owner)
+    return run.pods_assumed_not_to_recover or [live for live in unready if live == run.stuck_pod]
 
 
 def _deletion_steps(rollout: StuckRollout) -> Iterator[ManualStep]:
@@ -81,7 +81,7 @@ def _deletion_steps(rollout: StuckRollout) -> Iterator[ManualStep]:
     deleted_pods = (
         event.pod for event in run.events if event.code == "deleted" and event.workload == run.owner
     )
-    first_key = next((live.key for live in deleted_pods if run.world.initial.has(live)), "")
+    first_key = next((live.key for live in deleted_pods if run.world.initial.has_pod(live)), "")
     if first_key and waits_for_deletion(run.item, run.world.initial.store.workloads.get(run.owner)):
         step = ManualStep(
             "Delete the old pods one at a time, each once the last new one is Ready",

@@ -2,7 +2,7 @@
 
 For example, the surge pod of `web` would fit if `batch` had one replica less. The other workloads
 are not to blame, so such a fix is shown by default only if every other fix does harm too.
-`stops_other` is the test by which `advice/rules.py` holds it back.
+`stops_other_workload` is the test by which `advice/rules.py` holds it back.
 """
 
 from collections.abc import Iterator, Sequence
@@ -15,7 +15,7 @@ from kschedx.advice.edits.moves import HoldPods
 from kschedx.advice.edits.other_request import LowerOtherRequest
 from kschedx.advice.edits.workloads import ScaleDown
 from kschedx.advice.remedies.remedy import Remedy
-from kschedx.advice.trials.culprit import taken_back
+from kschedx.advice.trials.culprit import changes_taken_back
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.incident import Incident, Proposal
 from kschedx.diagnosis.explain.forecasts.higher_priority import MAX_USER_PRIORITY
@@ -141,7 +141,7 @@ def _possible_scale_downs(world: World, waiting: Workload | None) -> Iterator[Sc
             yield ScaleDown(target.kind, key, target.replicas - count, deleted)
 
 
-def stops_other(candidate: Candidate, problem: ProblemFacts) -> bool:
+def stops_other_workload(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether a fix takes too much from another workload to be shown by default.
 
     It does if that workload has a system priority, is scaled to zero, or is scaled down although it
@@ -150,12 +150,12 @@ def stops_other(candidate: Candidate, problem: ProblemFacts) -> bool:
     first_edit = candidate.edits[0]
     if problem.cluster and isinstance(first_edit, LowerOtherRequest):
         # The measured use shows that the workload can spare the room, so it need not be to blame.
-        return first_edit.pod_in(problem.cluster.snapshot).priority > MAX_USER_PRIORITY
+        return first_edit.neighbour_pod(problem.cluster.snapshot).priority > MAX_USER_PRIORITY
     new_replicas = [edit.replicas for edit in candidate.edits if isinstance(edit, ScaleDown)]
     stops_pods = any(isinstance(edit, DeleteBarePod | HoldPods) for edit in candidate.edits)
     if not (new_replicas or stops_pods):
         return False
-    undone_changes = taken_back(candidate, problem)
+    undone_changes = changes_taken_back(candidate, problem)
     if any(pod.priority > MAX_USER_PRIORITY for change in undone_changes for pod in change.pods):
         return True
     grown_workloads = sum(change.replicas is not None for change in undone_changes)

@@ -10,7 +10,7 @@ from typing import Final
 
 from kschedx.advice.edits.creation import SetResources
 from kschedx.advice.edits.edit import Edit
-from kschedx.advice.remedies.create_limit_range import amounts_for_quota
+from kschedx.advice.remedies.create_limit_range import set_required_amounts_edit
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.model.api.pod import Container, Pod
 from kschedx.model.api.quantity import scheduler_amount
@@ -29,14 +29,14 @@ def _edits_for_refusal(
         yield from _set_accepted_amounts(refusal, next_pod_of(workload, admission))
     elif isinstance(refusal, QuotaRefusal) and not refusal.need:
         # A `need` of 0 means that the pod omits a request or limit which the quota counts.
-        edit = amounts_for_quota(refusal, workload, admission)
+        edit = set_required_amounts_edit(refusal, workload, admission)
         if edit:
             yield edit
 
 
 def refused_container(refusal: ResourceRefusal, pod: Pod) -> Container | None:
     """Return the container whose resources are refused; None if the template cannot mend that."""
-    if refusal.code == "resources-invalid" and refusal.injected and refusal.name:
+    if refusal.code == "resources-invalid" and refusal.injected_container and refusal.name:
         return None  # an injected container clashes with a LimitRange's default limit
     containers = list(containers_of(pod.spec)) or [Container()]
     if len(containers) > 1 and not refusal.container:  # the limit is for the sum of the pod
@@ -51,7 +51,7 @@ def _set_accepted_amounts(refusal: ResourceRefusal, pod: Pod) -> Iterator[Edit]:
         return
     resource = refusal.resource
     request = scheduler_amount(resource, container.resources.requests.get(resource, 0))
-    for side, quantity in refusal.accepted.items():
+    for side, quantity in refusal.accepted_amounts.items():
         is_lower_request = side == "requests" and scheduler_amount(resource, quantity) < request
         if not is_lower_request:  # `lower_request.py` proposes those, with its safeguards
             yield SetResources(side, resource, ((container.name, quantity),))

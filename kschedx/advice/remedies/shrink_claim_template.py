@@ -7,14 +7,14 @@ requests 10Gi in `volumeClaimTemplates`.
 from collections.abc import Iterator
 from typing import ClassVar, Final
 
-from kschedx.advice.edits.edit import Cost, Edit, Step, W
-from kschedx.advice.remedies.raise_quota import missing_pods
+from kschedx.advice.edits.edit import Cost, Edit, Step, WorkloadT
+from kschedx.advice.remedies.raise_quota import count_pods_needing_quota
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import ResourceQuota
-from kschedx.model.api.quantity import full_amount
+from kschedx.model.api.quantity import unbounded_amount
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.ownership import template_owner
@@ -39,7 +39,7 @@ class ShrinkClaimTemplate(Edit):
     def message(self) -> str:
         return f"request only {self.amount} in volumeClaimTemplates"
 
-    def apply_to_workload(self, workload: W) -> W:
+    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
         assert isinstance(workload, StatefulSet)
         (claim,) = workload.claim_templates
         resources = replace(claim.spec.resources, requests={"storage": self.amount})
@@ -68,8 +68,10 @@ def _edits_for_refusal(
         return
 
     quota = admission.snapshot.all(ResourceQuota)[refusal.quota]
-    hard = full_amount(counted_resource(refusal.resource), quota.spec.hard[refusal.resource])
-    bytes_per_claim = (hard - refusal.used) // missing_pods(refusal, workload, admission)
+    hard = unbounded_amount(counted_resource(refusal.resource), quota.spec.hard[refusal.resource])
+    bytes_per_claim = (hard - refusal.used) // count_pods_needing_quota(
+        refusal, workload, admission
+    )
     round_sizes = round_amounts("storage", 0, bytes_per_claim + 1)
     gibibytes = max((size >> 30 for size in round_sizes), default=0)
     if gibibytes > 0:

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, ClassVar, Final
 
-from kschedx.advice.edits.edit import Cost, Edit, Step, W, Wording
+from kschedx.advice.edits.edit import Cost, Edit, Step, Wording, WorkloadT
 from kschedx.advice.edits.workloads import SetStrategy
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
@@ -53,7 +53,7 @@ class ChangeStrategy(Edit):
     def drawbacks(self, pod: Pod) -> Iterator[str]:
         return iter(self.change.drawbacks)
 
-    def apply_to_workload(self, workload: W) -> W:
+    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
         return apply_patch(workload, self.change.patch)
 
     def for_workload(self, item: Workload, stored: Workload | None) -> Edit | None:
@@ -100,7 +100,7 @@ def _propose_for_blocked_rollout(incident: Incident) -> Iterator[Proposal]:
 
 def _propose_for_next_rollout(goal: Goal) -> Iterator[Proposal]:
     """Yield each leaner strategy, for a change after which the next rollout would get stuck."""
-    workload = goal.item()
+    workload = goal.workload_after()
     if isinstance(workload, Rollable):
         for edit in leaner_strategies(workload):
             yield (edit,)

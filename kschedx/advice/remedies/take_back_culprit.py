@@ -13,7 +13,7 @@ from typing import Final
 
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.deletions import DeleteBarePod
-from kschedx.advice.edits.edit import Edits, apply_all, kind_of
+from kschedx.advice.edits.edit import Edits, apply_all, remedy_kind_of
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.moves import HoldPods, replicas
 from kschedx.advice.edits.nodes import LabelNode, Uncordon
@@ -69,7 +69,7 @@ def edits_to_take_back(
     # is still needed once the other changes are undone.
     *others, last = sorted(suspects, key=lambda suspect: suspect.change.code is ChangeCode.CREATED)
     edits_by_suspect = [
-        CulpritEdits(other, pod, cluster, plane, helps).as_part() for other in others
+        CulpritEdits(other, pod, cluster, plane, helps).edits_for_joint_fix() for other in others
     ]
     if not all(edits_by_suspect):
         return
@@ -84,11 +84,11 @@ def edits_to_take_back(
     if not others or last.change.code is ChangeCode.CREATED:
         for edits in against_last.proposals():
             yield (*first_edits, *edits)
-    elif last_edits := against_last.as_part():
+    elif last_edits := against_last.edits_for_joint_fix():
         yield (*first_edits, *last_edits)
 
 
-def steps_for_defaults(suspects: Sequence[Suspect]) -> Iterator[ManualStep]:
+def steps_for_limit_range_defaults(suspects: Sequence[Suspect]) -> Iterator[ManualStep]:
     """Yield a step that corrects the defaults of each LimitRange that is to blame by itself.
 
     The step is manual, since only the LimitRange's owner knows the right values.
@@ -122,7 +122,7 @@ class CulpritEdits(Record):
         elif suspect.change.code in (ChangeCode.RELABELLED, ChangeCode.CORDONED):
             if edits := self._node_edits():
                 yield edits
-        elif suspect.pods and not suspect.is_of_nodes:
+        elif suspect.pods and not suspect.is_node_change:
             yield from self._edits_of_other_workload(suspect.pods[0])
 
     def _edits_of_other_workload(self, other_pod: Pod) -> Iterator[Edits]:
@@ -142,7 +142,7 @@ class CulpritEdits(Record):
             else:
                 yield from islice(self._scale_downs(workload, other_pod), _MAX_TRIALS)
 
-    def as_part(self) -> Edits:
+    def edits_for_joint_fix(self) -> Edits:
         """Return the edits that undo this change, if it is one of several; empty if none can.
 
         This includes the rollback of the pod's own workload. If that change is to blame alone,
@@ -189,7 +189,7 @@ class CulpritEdits(Record):
         job_pods = {pod.key: pod for pod in replicas(self.suspect.pods[0], self.cluster)}
         running = tuple(key for key, pod in job_pods.items() if pod.spec.node_name)
         workload = rollable_owner(self.pod, self.cluster.snapshot)
-        edit = HoldPods(tuple(job_pods), gates=False, running=running)
+        edit = HoldPods(tuple(job_pods), suggests_gate=False, running=running)
         if workload and workload.is_rolling_out:
             return edit  # by default, the hold lasts until the rollout is done
         return replace(edit, until="the pod has its node")
@@ -263,13 +263,13 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
         return bool(incident.scheduler.attempt(after.view(pod), after, dry_runs=False).winners)
 
     was_preempted = any(change.code is ChangeCode.PREEMPTED for change in culprit.changes)
-    for suspects in culprit.ways_back:
+    for suspects in culprit.undo_alternatives:
         is_cordon = len(suspects) == 1 and suspects[0].change.code == ChangeCode.CORDONED
         if is_cordon and incident.has_fix(Uncordon.code):
             continue  # another fix already uncordons the nodes that are needed
         fix = None
         for edits in edits_to_take_back(suspects, pod, cluster, outcomes.control_plane, fits):
-            fix = incident.tested(Candidate(edits, stated_kind=kind_of(edits)))
+            fix = incident.tested(Candidate(edits, stated_kind=remedy_kind_of(edits)))
             if fix.complete:
                 yield fix
                 break
@@ -282,8 +282,8 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
             if incident.review.would_show(fix):
                 # The answer then says that undoing their change is no longer enough.
                 authors = [suspect.change.who for suspect in suspects]
-                incident.review.futile.append(join_names(authors))
-    yield from map(Candidate.of_manual_step, steps_for_defaults(culprit.causes))
+                incident.review.undone_in_vain.append(join_names(authors))
+    yield from map(Candidate.of_manual_step, steps_for_limit_range_defaults(culprit.causes))
 
 
 REMEDY: Final = Remedy(propose=_propose)

@@ -42,7 +42,7 @@ def _tolerate_taint(cause: UntoleratedTaint, _: PodAndRejectingNode) -> Iterator
 def _tolerate_new_taints(goal: Goal) -> Iterator[Edits]:
     """Yield the tolerations with which a workload stays on the nodes that the change taints."""
     world = goal.run.world
-    if not isinstance(goal.item(), Rollable):
+    if not isinstance(goal.workload_after(), Rollable):
         return
     taints: list[Taint] = []
     # These are the pods before the change, and their nodes after it.

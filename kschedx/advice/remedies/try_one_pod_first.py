@@ -22,8 +22,13 @@ if TYPE_CHECKING:
 
 def _set_partition(goal: Goal) -> Iterator[Proposal]:
     stuck = goal.rollout
-    # With `doubted_pods`, the rollout is stuck only on the assumption that they never recover.
-    if stuck is None or stuck.worst.doubted_pods or len(stuck.worst.rollout.steps) != 1:
+    # With `pods_assumed_not_to_recover`, the rollout is stuck only on the assumption that they
+    # never recover.
+    if (
+        stuck is None
+        or stuck.worst.pods_assumed_not_to_recover
+        or len(stuck.worst.rollout.steps) != 1
+    ):
         return
     workload = stuck.item
     updates_by_ordinal = (

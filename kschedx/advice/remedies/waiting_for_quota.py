@@ -19,7 +19,9 @@ from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.control_plane import ControlPlane
 
 
-def full_quotas(workload: Workload, snapshot: Snapshot, plane: ControlPlane) -> list[QuotaRefusal]:
+def full_quota_refusals(
+    workload: Workload, snapshot: Snapshot, plane: ControlPlane
+) -> list[QuotaRefusal]:
     """Return the refusals of the full quotas that keep a workload from creating pods now."""
     if not snapshot.in_namespace(ResourceQuota, workload.namespace):
         return []
@@ -28,7 +30,7 @@ def full_quotas(workload: Workload, snapshot: Snapshot, plane: ControlPlane) -> 
     return [refusal for refusal in refusals if isinstance(refusal, QuotaRefusal) and refusal.need]
 
 
-def waiting_for_quotas(
+def workloads_waiting_for_quotas(
     quotas: Collection[str], workload: Workload, snapshot: Snapshot, plane: ControlPlane
 ) -> tuple[Workload, ...]:
     """Return the workloads other than `workload` whose next pods one of these quotas refuses.
@@ -43,6 +45,8 @@ def waiting_for_quotas(
         for other in snapshot.in_namespace(kind, workload.namespace).values():
             if Owner.of(other) == Owner.of(workload):
                 continue
-            if any(refusal.quota in quotas for refusal in full_quotas(other, snapshot, plane)):
+            if any(
+                refusal.quota in quotas for refusal in full_quota_refusals(other, snapshot, plane)
+            ):
                 waiting.append(other)
     return tuple(waiting)

@@ -9,25 +9,25 @@ from bisect import bisect_left
 from collections.abc import Callable, Sequence
 
 from kschedx.advice.edits.edit import Edits
-from kschedx.advice.edits.resources import LowerRequest, lower_requests
+from kschedx.advice.edits.resources import LowerRequest, lower_request_amounts
 from kschedx.base.record import replace
 from kschedx.base.work import stop_if_out_of_work
 
 
-def fitted(edits: Edits, is_enough: Callable[[Edits], bool], pods: int) -> Edits:
+def fit_amounts(edits: Edits, is_enough: Callable[[Edits], bool], pods: int) -> Edits:
     """Return the mildest version of the edits that is enough; () if none is.
 
     If the edits are not enough as they are, they are first scaled up for `pods` more pods.
     """
-    stronger_edits = tuple(edit.for_more(pods) for edit in edits)
+    stronger_edits = tuple(edit.for_more_pods(pods) for edit in edits)
     # Edits without an amount stay as they are, and are not tested twice.
     for start in dict.fromkeys((edits, stronger_edits)):
         if is_enough(start):
-            return least(start, is_enough)
+            return minimize_amounts(start, is_enough)
     return ()
 
 
-def least(edits: Edits, is_enough: Callable[[Edits], bool]) -> Edits:
+def minimize_amounts(edits: Edits, is_enough: Callable[[Edits], bool]) -> Edits:
     """Return the mildest version of `edits` that is still enough. They must be enough as given.
 
     Each edit in turn, from the last to the first, gets a milder amount or is dropped.
@@ -38,14 +38,14 @@ def least(edits: Edits, is_enough: Callable[[Edits], bool]) -> Edits:
         after = edits[index + 1 :]
         # The choices go from the mildest, which lacks this edit, to one step below its amount.
         choices = [(*before, *after)] if len(edits) > 1 else []
-        choices += ((*before, edit, *after) for edit in edits[index].milder())
+        choices += ((*before, edit, *after) for edit in edits[index].milder_versions())
         # Most amounts are right already, which one test of the last choice shows.
         if choices and is_enough(choices[-1]):
             edits = _first_that_passes(choices, is_enough)
     return edits
 
 
-def lasting(edits: Edits, lasts: Callable[[Edits], bool]) -> Edits:
+def find_lasting_cut(edits: Edits, lasts: Callable[[Edits], bool]) -> Edits:
     """Return the mildest deeper cut of a request with which the next rollout completes too.
 
     `lasts` tests that. The result is `edits` if they are not one cut of a request, or if no deeper
@@ -55,7 +55,7 @@ def lasting(edits: Edits, lasts: Callable[[Edits], bool]) -> Edits:
     if len(edits) > 1 or not isinstance(cut, LowerRequest) or cut.takes_nothing_away:
         return edits
     choices: list[Edits] = []
-    for amount in lower_requests(cut.resource, cut.before):
+    for amount in lower_request_amounts(cut.resource, cut.before):
         if amount < cut.after and 2 * amount >= cut.before:
             deeper_cut = replace(cut, after=amount)
             if deeper_cut.remedy is cut.remedy:

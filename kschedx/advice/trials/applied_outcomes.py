@@ -6,7 +6,7 @@ simulation starts with the workload as it was before the manifests.
 """
 
 from kschedx.advice.edits.edit import Edits, PodEdit
-from kschedx.advice.trials.outcomes import Outcomes
+from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.model.api.pod import Pod
@@ -15,7 +15,7 @@ from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.simulate.experiment import Experiment
 
 
-class AppliedOutcomes(Outcomes):
+class AppliedOutcomes(OutcomeSimulator):
     """Simulates edits in the cluster as it is after the manifests have been applied."""
 
     def __init__(self, applied: SimulatedApply) -> None:

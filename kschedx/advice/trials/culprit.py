@@ -41,7 +41,7 @@ DROPS_NODE_RULE: Final = (DropNodeSelector, DropNodeAffinity, WidenNodeAffinity)
 KEEPS_PLACE: Final = Row(Label.RESULT, "pods of lower priority cannot take its place again")
 
 
-def keeps_place(candidate: Candidate, problem: ProblemFacts) -> bool:
+def outranks_displacers(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether the fix raises the pod's priority above that of the pods in its place."""
     edit = candidate.edits[0]
     other_pods = pods_in_its_place(problem)
@@ -55,7 +55,7 @@ def _causes_of(problem: ProblemFacts) -> Sequence[Suspect]:
     return problem.culprit.causes if problem.culprit else ()
 
 
-def taken_back(candidate: Candidate, problem: ProblemFacts) -> list[Suspect]:
+def changes_taken_back(candidate: Candidate, problem: ProblemFacts) -> list[Suspect]:
     """Return those of the culprit's changes that the fix takes back, or keeps in check."""
     edits = candidate.all_edits
     undone = []
@@ -65,19 +65,19 @@ def taken_back(candidate: Candidate, problem: ProblemFacts) -> list[Suspect]:
     return undone
 
 
-def takes_back(candidate: Candidate, problem: ProblemFacts) -> bool:
+def takes_back_culprit(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether the fix takes back any change of the culprit."""
-    return bool(taken_back(candidate, problem))
+    return bool(changes_taken_back(candidate, problem))
 
 
 def drops_new_rule(edit: Edit, problem: ProblemFacts) -> bool:
     """Return whether the edit loosens a selector or affinity that the workload's change added."""
-    if not isinstance(edit, DROPS_NODE_RULE) or problem.earlier is None:
+    if not isinstance(edit, DROPS_NODE_RULE) or problem.earlier_template is None:
         return False
     if isinstance(edit, DropNodeSelector):
-        return problem.earlier.spec.node_selector.get(edit.key) != edit.value
+        return problem.earlier_template.spec.node_selector.get(edit.key) != edit.value
     # The rule is new if the edit has no effect on the template from before the change.
-    old_pod = Pod(spec=problem.earlier.spec)
+    old_pod = Pod(spec=problem.earlier_template.spec)
     return RequiredNodeAffinity.of(edit.apply_to_pod(old_pod)) == RequiredNodeAffinity.of(old_pod)
 
 
@@ -98,7 +98,7 @@ def _changes_of_other_workloads(problem: ProblemFacts) -> list[Suspect]:
     return [
         suspect
         for suspect in _causes_of(problem)
-        if suspect.pods and not (suspect.is_own or suspect.is_of_nodes)
+        if suspect.pods and not (suspect.is_own or suspect.is_node_change)
     ]
 
 
@@ -118,7 +118,7 @@ def _workloads_of(pods: Iterable[Pod], problem: ProblemFacts) -> set[ObjectName]
     return {top_workload(pod, problem.cluster.snapshot) for pod in pods}
 
 
-def left_short(effects: Iterable[Effect], problem: ProblemFacts) -> list[Effect]:
+def workloads_left_short(effects: Iterable[Effect], problem: ProblemFacts) -> list[Effect]:
     """Return the effects that show that a fix only moves the shortage to another workload.
 
     An effect is what happens to one workload's Ready pods. A workload that is to blame may end with
@@ -137,7 +137,7 @@ def left_short(effects: Iterable[Effect], problem: ProblemFacts) -> list[Effect]
 def passes_shortage_on(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether the fix costs other workloads pods, or leaves the culprit without any."""
     has_other_losses = candidate.losses(blamed_workloads(problem)).short > 0
-    return has_other_losses or bool(left_short(candidate.effects, problem))
+    return has_other_losses or bool(workloads_left_short(candidate.effects, problem))
 
 
 def losses_of(candidate: Candidate, problem: ProblemFacts) -> Losses:
@@ -151,7 +151,8 @@ def losses_of(candidate: Candidate, problem: ProblemFacts) -> Losses:
         if _only_gives_back(candidate, suspect, problem)
     ]
     if any(
-        suspect.pods and suspect not in giving_back for suspect in taken_back(candidate, problem)
+        suspect.pods and suspect not in giving_back
+        for suspect in changes_taken_back(candidate, problem)
     ):
         return candidate.losses()
     pods = (pod for suspect in giving_back for pod in suspect.pods)
@@ -199,7 +200,7 @@ def _is_undone_by(suspect: Suspect, edit: Edit, problem: ProblemFacts) -> bool:
         restores_template = (
             type(edit) is UndoRollout
             or isinstance(edit, RestoreValue | LowerRequest)
-            or edit.puts_back
+            or edit.restores_template
             or drops_new_rule(edit, problem)
         )
         # A change of the pod's own workload is either a new revision or a scale-up.

@@ -38,14 +38,14 @@ def edit_change(
     edits = trial.edits
     owner = trial.owner or goal.owner
     scenario = _with_later_edits(goal, edits)
-    edits_before_change = tuple(edit for edit in edits if not goal.must_follow(edit))
+    edits_before_change = tuple(edit for edit in edits if not goal.must_follow_script(edit))
     _, edited_cluster = apply_all(edits_before_change, goal.pod(owner), goal.cluster)
     snapshot = edited_cluster.snapshot
 
     to_roll_out = [workload for edit in edits for workload in edit.other_workloads(snapshot)]
     for edited_owner, own_edits in {owner: edits, **edits_of_others}.items():
         amend: Callable[[Any], Any] = partial(apply_to_workload, own_edits)
-        workload = goal.item(edited_owner)
+        workload = goal.workload_after(edited_owner)
         if edited_owner in goal.run.world.subjects:
             # The change writes this workload, so the edits become part of the change.
             scenario = scenario.amended(edited_owner, amend)
@@ -75,7 +75,7 @@ def _with_later_edits(goal: RiskOfChange, edits: Edits) -> Scenario:
     If these edits were made first, the user's script would overwrite them.
     """
     script = as_script_run(goal.run)
-    later_edits = tuple(filter(goal.must_follow, edits))
+    later_edits = tuple(filter(goal.must_follow_script, edits))
     if not (script and later_edits):
         return goal.run.scenario
     after_script = goal.run.world.cluster
@@ -85,4 +85,4 @@ def _with_later_edits(goal: RiskOfChange, edits: Edits) -> Scenario:
         for kind in LIMIT_KINDS
         for key in after_script.snapshot.changed_keys(kind, after_edits.snapshot)
     ]
-    return script.scenario.followed_by(edited_objects)
+    return script.scenario.followed_by_store(edited_objects)

@@ -21,7 +21,7 @@ from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.ownership import is_one_per_node, pods_of
 from kschedx.model.cluster.revisions import template_of_revision
 from kschedx.model.cluster.views import ClusterView
-from kschedx.model.cluster.workload_progress import outdated
+from kschedx.model.cluster.workload_progress import outdated_pod_keys
 from kschedx.model.snapshot.snapshot import Snapshot
 
 if TYPE_CHECKING:
@@ -34,7 +34,9 @@ def is_in_rollout(item: Object | None, snapshot: Snapshot) -> bool:
     if not isinstance(item, Rollable):
         return False
     current, update = item.revision_names
-    return update not in ("", current) or bool(outdated(item, pods_of(snapshot, item), snapshot))
+    return update not in ("", current) or bool(
+        outdated_pod_keys(item, pods_of(snapshot, item), snapshot)
+    )
 
 
 class ProblemFacts(Record, kw_only=True):
@@ -47,7 +49,7 @@ class ProblemFacts(Record, kw_only=True):
     """What the scheduler does with `pod`, in the cluster now or in the simulation of a change."""
     workload: Workload | None = None
     """The pod's workload, as the user's change leaves it."""
-    before_change: PodTemplate | None = None
+    template_before_change: PodTemplate | None = None
     """The workload's template in the cluster, if the user's change writes another."""
     is_new_workload: bool = False
     """Whether the user's change creates the workload."""
@@ -81,7 +83,7 @@ class ProblemFacts(Record, kw_only=True):
         return evidence is not None and is_one_per_node(evidence.pod) and bool(evidence.shortage)
 
     @property
-    def earlier(self) -> PodTemplate | None:
+    def earlier_template(self) -> PodTemplate | None:
         """The pod template from before the workload's own change; None if there is no such change.
 
         That change is either a past rollout that is to blame, or the change that the user plans.
@@ -90,4 +92,4 @@ class ProblemFacts(Record, kw_only=True):
         for suspect in suspects:
             if suspect.is_own and suspect.revision:
                 return template_of_revision(suspect.revision)
-        return self.before_change
+        return self.template_before_change

@@ -2,8 +2,8 @@
 
 The `Goal` is that the risk goes away, such as "the rollout of web gets stuck". A `Trial` is a set
 of edits that may achieve that, such as a lower request. `Goal.simulate` runs the change with those
-edits, and returns a `Tried`, which says whether the goal is reached and at what cost. Kubernetes
-leaves the order of many events open, so a trial has to work in more than one order.
+edits, and returns a `SimulatedTrial`, which says whether the goal is reached and at what cost.
+Kubernetes leaves the order of many events open, so a trial has to work in more than one order.
 
 In a simulation, `world` is the cluster at the end, and `world.subjects` are the workloads that the
 change writes.
@@ -14,7 +14,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from kschedx.advice.candidate import Candidate
-from kschedx.advice.edits.cloud_pools import kind_in
+from kschedx.advice.edits.cloud_pools import remedy_kind_in_cluster
 from kschedx.advice.edits.drains import RestartElsewhere
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.edits.moves import held_pods, moved_pods
@@ -29,13 +29,13 @@ from kschedx.base.record import Record, cached_property, field, replace
 from kschedx.base.words import join_few_names
 from kschedx.base.work import Allowance, SearchKind, extra_work_limit
 from kschedx.changes.detection.detectors.availability import preemptors_of, workload_risks
-from kschedx.changes.detection.detectors.stuck import stuck_workload
+from kschedx.changes.detection.detectors.stuck import stuck_workload_risk
 from kschedx.changes.detection.detectors.table import assess_one_order
 from kschedx.changes.detection.next_pod import NextPod
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
 from kschedx.changes.detection.runs import as_script_run, drain_in, rollouts_in
-from kschedx.changes.scenarios.drain.damage import outcome_of
-from kschedx.changes.scenarios.drain.description import describe
+from kschedx.changes.scenarios.drain.damage import workload_outcome_in_drain
+from kschedx.changes.scenarios.drain.description import describe_drain
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.changes.scenarios.drain.report import DrainOutcome, DrainRun
 from kschedx.changes.scenarios.failure import SimulatedFailure
@@ -53,10 +53,10 @@ from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.pod_creation import CreationRefusal
 from kschedx.model.cluster.quotas import QuotaRefusal
 from kschedx.model.cluster.references import ObjectName
-from kschedx.replay.simulate.effect import worst_of_each
+from kschedx.replay.simulate.effect import worst_per_workload
 from kschedx.replay.simulate.effect_reader import active_pods_of
-from kschedx.replay.simulate.end_state import read_outcome, with_moves
-from kschedx.replay.simulate.experiment import next_rollout
+from kschedx.replay.simulate.end_state import add_moved_pods, read_outcome
+from kschedx.replay.simulate.experiment import find_stop_of_restart
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.orders import Choices
@@ -72,13 +72,13 @@ class Goal(RiskOfChange):
     """The risks that were found in `run`, if they are at hand; otherwise they are found again."""
     orders: Sequence[Choices] = ()
     """The other orders of events in which the change without a fix was simulated."""
-    alike: Sequence[Goal] = ()
+    same_cause_goals: Sequence[Goal] = ()
     """The goals of other workloads with the same risk and cause. A fix should help them all."""
     wants_all: bool = True
     """Whether the user also wants the fixes that the short answer has no place for."""
-    wanted: int = MAX_SHOWN
+    shown_fix_count: int = MAX_SHOWN
     """The number of fixes that are shown, and so must hold in all orders of events."""
-    working: list[Candidate] = field(default_factory=list)
+    working_fixes: list[Candidate] = field(default_factory=list)
     """The fixes that have worked so far."""
     failed: dict[tuple[str, ...], FailedEdits] = field(default_factory=dict)
     """How a stuck rollout ends with the last edits that did not help, by the codes of the edits."""
@@ -86,20 +86,20 @@ class Goal(RiskOfChange):
     """The edits that cannot go far enough, by their codes. They take precedence over `failed`."""
     obstacles: dict[frozenset[FunnelStage], Evidence] = field(default_factory=dict)
     """A Pending pod for each kind of cause that a rollout meets while nodes are added for it."""
-    tried: dict[tuple[Edits, Owner, bool], Tried] = field(default_factory=dict)
-    """The cache of `simulate`, by the trial's edits, its workload and its `is_for_one`."""
+    simulated_trials: dict[tuple[Edits, Owner, bool], SimulatedTrial] = field(default_factory=dict)
+    """The cache of `simulate`, by the trial's edits, its workload and its `is_for_one_workload`."""
 
     @classmethod
     def of_rollout(cls, stuck: StuckRollout) -> Goal:
         """Return the goal that a stuck rollout completes."""
-        risk = stuck_workload(stuck.worst.owner)
+        risk = stuck_workload_risk(stuck.worst.owner)
         return cls(risk, stuck.worst, AssessmentOptions(looks_ahead=False), rollout=stuck)
 
     @cached_property
     def investigation(self) -> Investigation | None:
         """The diagnosis of the pod that the change leaves without a node; None if there is none."""
         if self.rollout is not None:
-            return self.rollout.pending
+            return self.rollout.pending_investigation
         change = self.without_edits
         if not (change.pending_pods([self.owner]) or self.risk.code is RiskCode.NO_RESTART):
             return None
@@ -109,11 +109,11 @@ class Goal(RiskOfChange):
         return investigate(replace(with_autoscaler(evidence, self.run.world), planned=True))
 
     @cached_property
-    def without_edits(self) -> Tried:
+    def without_edits(self) -> SimulatedTrial:
         """The change as the user has planned it, in the form of a trial without edits."""
-        return Tried(self, Trial(()), self.run)
+        return SimulatedTrial(self, Trial(()), self.run)
 
-    def simulate(self, trial: Trial) -> Tried:
+    def simulate(self, trial: Trial) -> SimulatedTrial:
         """Simulate the change with the trial's edits. The result is cached.
 
         It runs in the order of events that had the risk. If the edits work there, it also runs in
@@ -121,32 +121,34 @@ class Goal(RiskOfChange):
         """
         if not trial.edits:
             return self.without_edits
-        key = trial.edits, trial.owner or self.owner, trial.is_for_one
-        if key not in self.tried:
+        key = trial.edits, trial.owner or self.owner, trial.is_for_one_workload
+        if key not in self.simulated_trials:
             preparation: Simulated | None = None
             if trial.scenario:
                 scenario = trial.scenario
             else:
                 scenario, preparation = edit_change(self, trial, self.edits_of_others(trial))
             risky_order = self.run.world.choices
-            tried = Tried(self, trial, scenario.simulate(risky_order.repeat()), preparation)
+            tried = SimulatedTrial(
+                self, trial, scenario.simulate(risky_order.repeat()), preparation
+            )
             if not risky_order.least_favourable and tried.reaches_goal:
-                least_favourable = replace(tried, part=scenario.simulate())
+                least_favourable = replace(tried, simulated_part=scenario.simulate())
                 if not least_favourable.reaches_goal:
                     tried = least_favourable
-            self.tried[key] = tried
-        return self.tried[key]
+            self.simulated_trials[key] = tried
+        return self.simulated_trials[key]
 
     def edits_of_others(self, trial: Trial) -> dict[Owner, Edits]:
-        """Return the trial's edits, adapted to each workload of `alike` to which any applies."""
-        if trial.is_for_one or trial.scenario or trial.owner not in (None, self.owner):
+        """Return the trial's edits, adapted to each workload of `same_cause_goals` they fit."""
+        if trial.is_for_one_workload or trial.scenario or trial.owner not in (None, self.owner):
             return {}
         edits_by_owner = {}
-        for other in self.alike:
-            workload = other.item()
+        for other in self.same_cause_goals:
+            workload = other.workload_after()
             if workload is None:
                 continue
-            adapted = (edit.for_workload(workload, other.stored()) for edit in trial.edits)
+            adapted = (edit.for_workload(workload, other.workload_before()) for edit in trial.edits)
             if edits := tuple(filter(None, adapted)):
                 edits_by_owner[other.owner] = edits
         return edits_by_owner
@@ -166,7 +168,7 @@ class Goal(RiskOfChange):
         cut_resources = {edit.resource for edit in trial.edits if isinstance(edit, LowerRequest)}
         if (
             cut_resources
-            and (investigation := self.rollout.pending)
+            and (investigation := self.rollout.pending_investigation)
             and not cut_resources.isdisjoint(investigation.evidence.oversized_resources)
         ):
             # The request is too large for any node. The app should keep as much of it as it can,
@@ -181,12 +183,12 @@ class Goal(RiskOfChange):
         """Return the trial as a possible fix, with its outcome and any reason not to make it."""
         tried = self.simulate(trial)
         edits = trial.edits
-        model = trial.model
+        model = trial.source_candidate
         still_failing = tried.still_failing
         fix = replace(
             Candidate(edits).with_outcome(tried.outcome),
             stated_kind=self.kind_of(trial),
-            displaced_count=len(tried.unfinished),
+            displaced_count=len(tried.newly_stuck_workloads),
             still_at_risk=len(still_failing),
             may_fall_short=bool(still_failing or (tried.rollout and tried.outcome.stop)),
         )
@@ -195,37 +197,38 @@ class Goal(RiskOfChange):
                 fix, notes=model.notes, dips=model.dips, repairs_cause=model.repairs_cause
             )
         if self.rollout is None:
-            fix = fix.beside_harm(self.run.effects)
+            fix = fix.with_baseline_harm(self.run.effects)
         if tried.owner != self.owner and tried.owner in self.run.world.subjects:
             fix = replace(fix, other_workload=tried.owner)
-        # The edits of a trial with a `model` are already known to be harmless.
+        # The edits of a trial with a `source_candidate` are already known to be harmless.
         unchecked_edits = () if model else edits
         return fix.with_harm(forbidden_reason(unchecked_edits, self.pod(trial.owner), self.cluster))
 
     def kind_of(self, trial: Trial) -> RemedyKind:
         """Return the kind of fix that the trial would be."""
-        # The kind of a cut depends on its amount, which the search may have changed since `model`.
-        if trial.model is not None and not isinstance(trial.edits[0], LowerAmount):
-            return trial.model.remedy_kind
-        return kind_in(trial.edits, self.cluster)
+        # The kind of a cut depends on its amount, which the search may have changed since
+        # `source_candidate`.
+        if trial.source_candidate is not None and not isinstance(trial.edits[0], LowerAmount):
+            return trial.source_candidate.remedy_kind
+        return remedy_kind_in_cluster(trial.edits, self.cluster)
 
 
-class Tried(Record, dict=True):
+class SimulatedTrial(Record, dict=True):
     """The simulation of the user's change with one trial's edits, in one order of events."""
 
     goal: Goal
     trial: Trial
-    part: Simulated
+    simulated_part: Simulated
     """The simulation that was run. It may cover only one part of a script, such as one rollout."""
     preparation: Simulated | None = None
     """The rollouts that the edits start before the change; None if they start none."""
-    same_run: Tried | None = None
+    same_run: SimulatedTrial | None = None
     """The same simulation as seen for another workload's goal, whose `result` is then reused."""
 
     @cached_property
     def run(self) -> Simulated:
         """The simulation of the whole change."""
-        return self.part.scenario.whole(self.part)
+        return self.simulated_part.scenario.whole(self.simulated_part)
 
     @property
     def owner(self) -> Owner:
@@ -242,7 +245,7 @@ class Tried(Record, dict=True):
 
     @cached_property
     def drain(self) -> SimulatedMaintenance | None:
-        return drain_in(self.part)
+        return drain_in(self.simulated_part)
 
     @cached_property
     def result(self) -> ChangeResult:
@@ -271,7 +274,7 @@ class Tried(Record, dict=True):
         if self.goal.drain or not as_script_run(self.run):
             return False
         refusals = {risk.key for risk in self.risks if risk.code is RiskCode.REFUSED}
-        return not refusals.issubset(risk.key for risk in self.goal.known)
+        return not refusals.issubset(risk.key for risk in self.goal.known_risks)
 
     @cached_property
     def completes(self) -> dict[Owner, bool]:
@@ -279,7 +282,7 @@ class Tried(Record, dict=True):
         return {owner: rollout.succeeds for owner, rollout in rollouts_in(self.run).items()}
 
     @cached_property
-    def unfinished(self) -> list[Owner]:
+    def newly_stuck_workloads(self) -> list[Owner]:
         """The workloads whose rollouts get stuck, and did not without the edits."""
         stuck = {owner for owner, completes in self.completes.items() if not completes}
         without_edits = rollouts_in(self.goal.run)
@@ -294,29 +297,32 @@ class Tried(Record, dict=True):
         return self.rollout.worst.world if self.rollout else self.run.world
 
     @cached_property
-    def same_cause_results(self) -> list[Tried]:
+    def same_cause_results(self) -> list[SimulatedTrial]:
         """This simulation as seen for each goal in `goal.alike`, with that workload's edits."""
         own_edits = self.goal.edits_of_others(self.trial)
         return [
-            Tried(
+            SimulatedTrial(
                 other,
-                Trial(own_edits.get(other.owner, self.trial.edits), model=self.trial.model),
-                self.part,
+                Trial(
+                    own_edits.get(other.owner, self.trial.edits),
+                    source_candidate=self.trial.source_candidate,
+                ),
+                self.simulated_part,
                 self.preparation,
                 same_run=self,
             )
-            for other in self.goal.alike
+            for other in self.goal.same_cause_goals
         ]
 
     @cached_property
-    def still_failing(self) -> list[Tried]:
+    def still_failing(self) -> list[SimulatedTrial]:
         """The items of `same_cause_results` whose workloads keep the risk."""
         return [other for other in self.same_cause_results if not other.reaches_own_goal]
 
     @property
-    def first_failing(self) -> Tried:
+    def first_failing(self) -> SimulatedTrial:
         """This simulation as seen for the first workload that keeps the risk, or else `self`."""
-        if self.reaches_own_goal and self.still_failing and not self.trial.is_for_one:
+        if self.reaches_own_goal and self.still_failing and not self.trial.is_for_one_workload:
             return self.still_failing[0]
         return self
 
@@ -382,7 +388,7 @@ class Tried(Record, dict=True):
         return [
             live
             for live in pods
-            if not (live.node or world.initial.has(live) or live.key in world.not_checked)
+            if not (live.node or world.initial.has_pod(live) or live.key in world.not_checked)
         ]
 
     def waiting_pod(self, owners: Sequence[Owner]) -> Evidence | None:
@@ -414,7 +420,7 @@ class Tried(Record, dict=True):
     @cached_property
     def reaches_goal(self) -> bool:
         """Whether the risk is gone for all workloads that the trial is for."""
-        return self.reaches_own_goal and (self.trial.is_for_one or not self.still_failing)
+        return self.reaches_own_goal and (self.trial.is_for_one_workload or not self.still_failing)
 
     @cached_property
     def reaches_own_goal(self) -> bool:
@@ -427,7 +433,7 @@ class Tried(Record, dict=True):
         risk = self.goal.risk
         is_prepared = self.preparation is None or self.preparation.succeeds
         if goal.rollout is not None:
-            completes = self.rollout is not None and not self.rollout.run.outcome.stops
+            completes = self.rollout is not None and not self.rollout.run.outcome.may_not_finish
             return completes and is_prepared
         if goal.drain is not None:
             return (
@@ -438,7 +444,10 @@ class Tried(Record, dict=True):
         # A simulated failure does not succeed if any workload goes down, but only one counts here.
         if not (is_prepared and (run.succeeds or isinstance(run, SimulatedFailure))):
             return False
-        if why_undecided(run.world, goal.owner) or run.result.reader.effect(goal.owner).is_short:
+        if (
+            why_undecided(run.world, goal.owner)
+            or run.result.reader.effect(goal.owner).ends_with_fewer_pods
+        ):
             return False
         restarts = self.result.restarts if risk.code is RiskCode.NO_RESTART else None
         if restarts and restarts.is_unknown(goal.owner):
@@ -460,8 +469,8 @@ class Tried(Record, dict=True):
         for order in self.goal.orders:
             if is_out_of_work():
                 break
-            run = self.part.scenario.simulate(order.repeat())
-            if not replace(self, part=run).reaches_goal:
+            run = self.simulated_part.scenario.simulate(order.repeat())
+            if not replace(self, simulated_part=run).reaches_goal:
                 return False
         return True
 
@@ -477,12 +486,18 @@ class Tried(Record, dict=True):
                 # The restart changes the same simulated cluster. So the cached properties that
                 # describe its present state are computed first.
                 _ = [(other.outcome, other.reaches_own_goal) for other in self.same_cause_results]
-                _ = self.outcome, self.risks, self.unfinished, self.reaches_goal, rollout.pending
-                return next_rollout(rollout.worst.result, rollout.worst.item)
+                _ = (
+                    self.outcome,
+                    self.risks,
+                    self.newly_stuck_workloads,
+                    self.reaches_goal,
+                    rollout.pending_investigation,
+                )
+                return find_stop_of_restart(rollout.worst.result, rollout.worst.item)
         return None
 
     def with_next_rollout(self, candidate: Candidate) -> Candidate:
-        """Return the candidate with `next_rollout` recorded in its outcome."""
+        """Return the candidate with `find_stop_of_restart` recorded in its outcome."""
         if candidate.outcome is None or self.next_rollout is None:
             return candidate
         outcome = replace(candidate.outcome, next_rollout=self.next_rollout)
@@ -492,7 +507,7 @@ class Tried(Record, dict=True):
     def drain_run(self) -> DrainRun:
         """The report on `drain`, which must not be None."""
         assert self.drain is not None
-        return describe(self.drain)
+        return describe_drain(self.drain)
 
     @cached_property
     def outcome(self) -> Outcome:
@@ -504,13 +519,13 @@ class Tried(Record, dict=True):
         if self.rollout is not None:
             outcome = workload_outcome(self.rollout.worst, before)
             outcome = replace(outcome, replaces_pods=outcome.replaces_pods or not outcome.waiting)
-            failing_pods = before.unready.of(self.owner)
+            failing_pods = before.unready.failing_pods_of(self.owner)
         elif self.drain is not None and self.goal.drain is not None:
             if edits:
                 end_state = self.drain_run.end_state
             else:
                 end_state = replace(self.goal.drain.end_state, completes=False)
-            outcome = outcome_of(self.drain, end_state, self.owner, before)
+            outcome = workload_outcome_in_drain(self.drain, end_state, self.owner, before)
             failing_pods = _restarted_failing_pods(edits, before)
         else:
             outcome = read_outcome(self.run.world, self.owner, before)
@@ -519,7 +534,7 @@ class Tried(Record, dict=True):
             outcome = replace(
                 outcome,
                 replaces_pods=outcome.replaces_pods and is_written,
-                effects=worst_of_each(effects),
+                effects=worst_per_workload(effects),
                 stop=None if self.reaches_goal else outcome.stop,
             )
         # This replaces the simulation's assumptions, which the answer states once for all fixes.
@@ -527,10 +542,10 @@ class Tried(Record, dict=True):
         outcome = replace(
             outcome, assumptions=(f"the new pods become Ready, unlike {names}",) if names else ()
         )
-        return with_moves(outcome, moved_pods(edits), before, held_pods(edits))
+        return add_moved_pods(outcome, moved_pods(edits), before, held_pods(edits))
 
 
 def _restarted_failing_pods(edits: Edits, before: InitialState) -> list[LivePod]:
     """Return the failing pods of the workloads that a fix restarts. Their fault may recur."""
     owners = (edit.owner for edit in edits if isinstance(edit, RestartElsewhere))
-    return [live for owner in owners for live in before.unready.of(owner)]
+    return [live for owner in owners for live in before.unready.failing_pods_of(owner)]

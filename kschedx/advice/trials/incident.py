@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import Edit, Edits
 from kschedx.advice.trials.facts import ProblemFacts
-from kschedx.advice.trials.outcomes import Outcomes
+from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.review import Review
 from kschedx.advice.trials.search import Trial
 from kschedx.base.record import replace
@@ -24,7 +24,7 @@ from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.scheduler import Scheduler
-from kschedx.replay.simulate.experiment import Wanted
+from kschedx.replay.simulate.experiment import WantedOutcome
 from kschedx.replay.simulate.outcome import Outcome
 
 if TYPE_CHECKING:
@@ -52,7 +52,7 @@ class Incident(ABC):
 
     If the trouble is foreseen, its evidence has the cluster after the change.
     """
-    outcomes: Outcomes | None
+    outcomes: OutcomeSimulator | None
     """The simulator for edits in `cluster`, without the user's change; None if there is none."""
     is_foreseen: bool = False
     """Whether the trouble has not happened yet, so that nobody can look at the pod or wait."""
@@ -97,7 +97,7 @@ class Incident(ABC):
         """Whether a new pod has a node, but needs a volume that is attached to another one."""
 
     @abstractmethod
-    def outcome(self, edits: Edits, wanted: Wanted = Wanted.ANY) -> Outcome | None:
+    def outcome(self, edits: Edits, wanted: WantedOutcome = WantedOutcome.ANY) -> Outcome | None:
         """Simulate the edits, and return how far the workload gets; None if that is not known.
 
         `wanted` says which outcomes are of use, so that the simulation can stop early for others.
@@ -112,7 +112,7 @@ class Incident(ABC):
         evidence = self.evidence
         if evidence is None or self.waiting_is_enough:
             return False
-        return any(evidence.attempt.grouped.examples(kind) for kind in kinds)
+        return any(evidence.attempt.grouped.example_causes(kind) for kind in kinds)
 
     def tested(self, candidate: Candidate) -> Candidate:
         """Return the candidate with the outcome of its edits."""
@@ -139,7 +139,10 @@ def add_to_fixes(candidate: Candidate, fixes: list[Candidate]) -> None:
         step = fix.manual_step
         if step is not None and not candidate.harm and candidate.edits[:1] == step.edits:
             fixes[index] = replace(
-                candidate, advice=step, stated_kind=step.remedy, repairs_cause=fix.repairs_cause
+                candidate,
+                source_step=step,
+                stated_kind=step.remedy,
+                repairs_cause=fix.repairs_cause,
             )
             return
     fixes.append(candidate)

@@ -10,7 +10,7 @@ from typing import Final, cast
 
 from kschedx.advice.edits.drains import AddReplicaForDrain, OneNodeAtATime, OrderNodes
 from kschedx.advice.repetition import Occasion, Repetition
-from kschedx.advice.trials.goal import Tried
+from kschedx.advice.trials.goal import SimulatedTrial
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.changes.scenarios.drain.maintenance import (
     Drain,
@@ -18,7 +18,7 @@ from kschedx.changes.scenarios.drain.maintenance import (
     Maintenance,
     SimulatedMaintenance,
 )
-from kschedx.changes.scenarios.drain.variants import may_be_lifted, never_leaves
+from kschedx.changes.scenarios.drain.variants import may_all_budgets_be_lifted, stays_despite_room
 from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.model.api.workloads.workload import Scalable
 from kschedx.model.cluster.ownership import Owner
@@ -34,7 +34,7 @@ _MAX_DRAINS: Final = 3
 _OPTIONS: Final = DrainOptions(ignore_daemonsets=True, delete_emptydir_data=True, force=True)
 
 
-def repeat_drain(tried: Tried, owners: Collection[Owner]) -> Repetition | None:
+def repeat_drain(tried: SimulatedTrial, owners: Collection[Owner]) -> Repetition | None:
     """Return whether the workloads in `owners` get through the next drain; None if it is unknown.
 
     `tried` is the simulation of the first drain with the fix.
@@ -47,26 +47,26 @@ def repeat_drain(tried: Tried, owners: Collection[Owner]) -> Repetition | None:
     if len(first_drain.world.store.pods) > _MAX_PODS:
         return None
     usual_replicas = {edit.owner: edit.before for edit in edits if type(edit) is AddReplicaForDrain}
-    result = _back_to_normal(tried.part, first_drain.maintenance.nodes, usual_replicas)
+    result = _back_to_normal(tried.simulated_part, first_drain.maintenance.nodes, usual_replicas)
     control_plane = first_drain.maintenance.control_plane
     world = result.world  # Each further step changes this object in place.
     nodes = sorted({_next_node(owner, world) for owner in owners})
     for node in filter(None, nodes[:_MAX_DRAINS]):
         plan = Maintenance(control_plane, world.snapshot, (node,), _OPTIONS)
         result = result.continue_with(Drain(plan))
-        drain = SimulatedMaintenance.of(plan, result, cast("DrainEnd", result.ends[-1]))
+        drain = SimulatedMaintenance.of(plan, result, cast("DrainEnd", result.step_results[-1]))
         for blocked in drain.blocked:
             owner = world.store.workload_of(blocked.pod)
             # If some pod's scheduling could not be checked, the block may depend on that.
-            is_known = not world.not_checked or never_leaves(drain, blocked)
+            is_known = not world.not_checked or stays_despite_room(drain, blocked)
             if owner in owners and blocked.budgets and is_known:
                 return Repetition(
                     Occasion.DRAIN,
                     lasts=False,
                     budgets=blocked.budgets,
-                    is_of_several=len(owners) > 1,
-                    is_scaled_back=owner in usual_replicas,
-                    is_certain=not may_be_lifted(drain),
+                    has_several_workloads=len(owners) > 1,
+                    had_extra_replica=owner in usual_replicas,
+                    is_certain=not may_all_budgets_be_lifted(drain),
                 )
         was_outage = tried.goal.risk.code is RiskCode.OUTAGE
         if was_outage and any(
@@ -106,4 +106,4 @@ def _next_node(owner: Owner, world: World) -> str:
     if not pods:
         return ""
     # Prefer the replacement of an evicted pod, which the initial state does not have.
-    return min(pods, key=world.initial.has).node
+    return min(pods, key=world.initial.has_pod).node

@@ -23,7 +23,7 @@ from kschedx.replay.simulate.conditions import Conditions
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.effect_reader import EffectReader
 from kschedx.replay.simulate.end_state import read_outcome
-from kschedx.replay.simulate.experiment import LACKS
+from kschedx.replay.simulate.experiment import LACKING_STOP_CODES
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.orders import Choices
 from kschedx.replay.simulate.rollout import Rollout
@@ -101,8 +101,10 @@ def _simulate_restart(owner: Owner, fixed: Result, plane: ControlPlane) -> Repet
         return None
     if worst.stop is None:
         return Repetition(Occasion.ROLLOUT, lasts=True) if worst.replaces_pods else None
-    if worst.stop.code not in LACKS:  # It stops for another reason, such as a partition.
+    if (
+        worst.stop.code not in LACKING_STOP_CODES
+    ):  # It stops for another reason, such as a partition.
         return None
     # The failure counts as certain if it also comes with the opposite choice at every step.
-    is_certain = not rollout.simulate(Choices(last=True)).succeeds
+    is_certain = not rollout.simulate(Choices(takes_last_option=True)).succeeds
     return Repetition(Occasion.ROLLOUT, lasts=False, stop=worst.stop, is_certain=is_certain)

@@ -17,23 +17,23 @@ from kschedx.advice.edits.edit import Edits, PodEdit, apply_all, apply_to_worklo
 from kschedx.advice.edits.moves import held_pods, moved_pods
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.edits.rollback import UndoRollout
-from kschedx.advice.edits.workloads import FOR_NEXT_ROLLOUT, ScaleDown
+from kschedx.advice.edits.workloads import NEXT_ROLLOUT_NOTE, ScaleDown
 from kschedx.advice.repetition import Repetition
-from kschedx.advice.trials.amounts import lasting, least
-from kschedx.advice.trials.request_limits import MAX_WORK_OF_TRIAL, limit_rows
+from kschedx.advice.trials.amounts import find_lasting_cut, minimize_amounts
+from kschedx.advice.trials.request_limits import MAX_WORK_OF_TRIAL, highest_request_rows
 from kschedx.base.caching import cached_for_last
 from kschedx.base.record import replace
 from kschedx.base.work import Allowance, SearchKind, work_done
 from kschedx.diagnosis.explain.forecasts.waiting import WaitingSimulations
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.mutations.new_pod import recreated
+from kschedx.model.cluster.mutations.new_pod import recreated_pod
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.effect import Effect, Range
 from kschedx.replay.simulate.effect_reader import active_pods_of
-from kschedx.replay.simulate.end_state import with_moves
-from kschedx.replay.simulate.experiment import Experiment, Wanted
+from kschedx.replay.simulate.end_state import add_moved_pods
+from kschedx.replay.simulate.experiment import Experiment, WantedOutcome
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.pod_limit import MAX_PODS_PER_CONTROLLER
@@ -42,7 +42,7 @@ _Key = tuple[str, Edits]
 """A pod's "namespace/name", and the edits that are simulated for its workload."""
 
 
-class Outcomes:
+class OutcomeSimulator:
     """Simulates edits of one cluster. To simulate waiting, pass no edit."""
 
     def __init__(
@@ -60,10 +60,12 @@ class Outcomes:
         """The simulations behind `_known` whose next rollout has not been simulated yet."""
         self._at_best: dict[_Key, Outcome] = {}
         """The outcomes from only one order of events."""
-        self._unwanted: dict[tuple[_Key, Wanted], Outcome] = {}
+        self._unwanted: dict[tuple[_Key, WantedOutcome], Outcome] = {}
         """The outcomes whose simulation was stopped early, since the caller had no use for them."""
 
-    def of(self, edits: Edits, pod: Pod, wanted: Wanted = Wanted.ANY) -> Outcome | None:
+    def of(
+        self, edits: Edits, pod: Pod, wanted: WantedOutcome = WantedOutcome.ANY
+    ) -> Outcome | None:
         """Return how far the pod's workload gets with these edits; None at the work limit.
 
         The outcome also says what would stop the next rollout. `wanted` names the outcomes that
@@ -77,10 +79,12 @@ class Outcomes:
                 self._known[key] = outcome
         return outcome
 
-    def _without_next_rollout(self, edits: Edits, pod: Pod, wanted: Wanted) -> Outcome | None:
+    def _without_next_rollout(
+        self, edits: Edits, pod: Pod, wanted: WantedOutcome
+    ) -> Outcome | None:
         """Like `of`, but without the next rollout, which only matters if the fix is shown."""
         if not edits:
-            return self._waiting.of(pod)
+            return self._waiting.outcome_for(pod)
         key = pod.key, edits
         if key not in self._known and (key, wanted) not in self._unwanted:
             # This None stays if the `with` block is left early, at the work limit.
@@ -99,7 +103,7 @@ class Outcomes:
     def simulate(self, edits: Edits, pod: Pod) -> Outcome:
         """Like `of`, but never cut short by the work limit. It is for edits that the user names."""
         experiment = self._experiment(edits, pod)
-        outcome = _run_experiment(experiment, edits, Wanted.ANY)
+        outcome = _run_experiment(experiment, edits, WantedOutcome.ANY)
         return experiment.with_next_rollout(outcome) if edits else outcome
 
     def repeat(self, edits: Edits, pod: Pod) -> Repetition | None:
@@ -115,13 +119,13 @@ class Outcomes:
             without_edits.owner,
             self.control_plane,
             without_edits.before,
-            lambda: self._experiment(edits, pod).to_its_end(),
+            lambda: self._experiment(edits, pod).simulate_to_end(),
         )
 
-    def at_best(self, edits: Edits, pod: Pod) -> Outcome | None:
+    def quick_outcome(self, edits: Edits, pod: Pod) -> Outcome | None:
         """Like `of`, but from only one order of events. It is a cheap way to rule edits out."""
         if not edits:
-            return self._waiting.of(pod)
+            return self._waiting.outcome_for(pod)
         if (key := (pod.key, edits)) not in self._known and key not in self._at_best:
             with Allowance(SearchKind.ROLLOUT_OF_FIX):
                 self._at_best[key] = self._experiment(edits, pod).first_outcome()
@@ -134,20 +138,27 @@ class Outcomes:
         """
         group = frozenset(pod.key for pod in pods)
         if not edits:
-            return self._waiting.among_all(pods[0], group)
+            return self._waiting.shared_outcome_for(pods[0], group)
         experiment = replace(self._experiment(edits, pods[0]), group=group)
         with Allowance(SearchKind.ROLLOUT_OF_FIX):
-            return with_moves(
+            return add_moved_pods(
                 experiment.first_outcome(), moved_pods(edits), experiment.before, held_pods(edits)
             )
         return None
 
-    def tested(self, fix: Candidate, pod: Pod, wanted: Wanted = Wanted.ANY) -> Candidate:
+    def tested(
+        self, fix: Candidate, pod: Pod, wanted: WantedOutcome = WantedOutcome.ANY
+    ) -> Candidate:
         """Return the fix with its outcome."""
         return fix.with_outcome(self.of(fix.edits, pod, wanted))
 
     def with_least_amounts(
-        self, fix: Candidate, pod: Pod, wanted: Wanted = Wanted.ANY, *, may_grow: bool = False
+        self,
+        fix: Candidate,
+        pod: Pod,
+        wanted: WantedOutcome = WantedOutcome.ANY,
+        *,
+        may_grow: bool = False,
     ) -> Candidate:
         """Return the fix with the mildest amounts that solve the problem, and with its outcome.
 
@@ -163,7 +174,7 @@ class Outcomes:
         goal = (
             outcome
             if edits == fix.edits
-            else self._without_next_rollout(edits, pod, Wanted.REACHES_GOAL)
+            else self._without_next_rollout(edits, pod, WantedOutcome.REACHES_GOAL)
         )
         if goal is None or not goal.reaches_goal:
             return self.tested(fix, pod, wanted)
@@ -171,7 +182,7 @@ class Outcomes:
         # New nodes that follow another edit may be needless, if an autoscaler then adds them.
         has_extra_nodes = any(isinstance(edit, AddNode) for edit in edits[1:])
         may_be_milder = has_extra_nodes or any(
-            edit.milder() or isinstance(edit, LowerRequest) for edit in edits
+            edit.milder_versions() or isinstance(edit, LowerRequest) for edit in edits
         )
         if not may_be_milder:
             return self.tested(fix, pod)
@@ -180,19 +191,19 @@ class Outcomes:
             return self.tested(fix, pod)
 
         def is_enough(milder_edits: Edits) -> bool:
-            as_good = Wanted.REACHES_GOAL if goal.victims else Wanted.WITHOUT_VICTIMS
+            as_good = WantedOutcome.REACHES_GOAL if goal.victims else WantedOutcome.WITHOUT_VICTIMS
             milder_outcome = self._without_next_rollout(milder_edits, pod, as_good)
             if milder_outcome is not None and (may_grow or has_extra_nodes):
                 milder_outcome = replace(milder_outcome, added_nodes=())
             return goal.is_matched_by(milder_outcome)
 
-        edits = least(edits, is_enough)
+        edits = minimize_amounts(edits, is_enough)
         if edits != fix.edits:
             fix = replace(fix, edits=edits, nodes=())
         fix = self.tested(fix, pod)
         if is_costly:  # The refinements below would take many more simulations.
             return fix
-        fix = fix.with_rows(*limit_rows(edits, is_enough, pod, self.cluster))
+        fix = fix.with_rows(*highest_request_rows(edits, is_enough, pod, self.cluster))
         return self._with_lasting_amount(fix, pod, goal)
 
     def _scale_up_if_short(self, edits: Edits, outcome: Outcome | None) -> Edits:
@@ -204,7 +215,7 @@ class Outcomes:
         if outcome.reaches_goal or outcome.not_checked:
             return edits
         missing_pods = (outcome.wanted - outcome.ready) or 1
-        return tuple(edit.for_more(missing_pods) for edit in edits)
+        return tuple(edit.for_more_pods(missing_pods) for edit in edits)
 
     def _with_lasting_amount(self, fix: Candidate, pod: Pod, goal: Outcome) -> Candidate:
         """Return the fix with a still lower request, if the next rollout needs that."""
@@ -215,11 +226,11 @@ class Outcomes:
             outcome = self.of(deeper_cut, pod)
             return bool(outcome and goal.is_matched_by(outcome) and outcome.next_rollout is None)
 
-        deeper_cut = lasting(fix.edits, lasts)
+        deeper_cut = find_lasting_cut(fix.edits, lasts)
         if deeper_cut == fix.edits:
             return fix
         return self.tested(replace(fix, edits=deeper_cut, nodes=()), pod).with_rows(
-            FOR_NEXT_ROLLOUT
+            NEXT_ROLLOUT_NOTE
         )
 
     def _experiment(self, edits: Edits, pod: Pod) -> Experiment:
@@ -243,8 +254,10 @@ class Outcomes:
             if not is_left_to_controller:
                 cluster = self._recreate_pods(experiment, edits, pod, edited_pod, cluster)
         others = [other for edit in edits for other in edit.other_workloads(cluster.snapshot)]
-        experiment = replace(experiment, snapshot=cluster.snapshot, item=workload, others=others)
-        return with_new_nodes(experiment, edits)
+        experiment = replace(
+            experiment, snapshot=cluster.snapshot, item=workload, other_workloads=others
+        )
+        return with_node_join_times(experiment, edits)
 
     def _recreate_pods(
         self, experiment: Experiment, edits: Edits, pod: Pod, edited_pod: Pod, cluster: ClusterView
@@ -264,7 +277,7 @@ class Outcomes:
         corrects_node_name = new_node_name not in ("", pod.spec.node_name)
         new_pods = []
         for old_pod in pods:
-            new_pod = recreated(old_pod, self.cluster.snapshot)
+            new_pod = recreated_pod(old_pod, self.cluster.snapshot)
             if corrects_node_name:
                 new_pod = new_pod.with_spec(node_name=new_node_name)
             new_pod, _ = apply_all(edits, new_pod, self.cluster)
@@ -273,18 +286,18 @@ class Outcomes:
 
 
 @cached_for_last
-def shared_outcomes(waiting: WaitingSimulations) -> Outcomes:
+def shared_outcomes(waiting: WaitingSimulations) -> OutcomeSimulator:
     """Return the simulator for the cluster of `waiting`. All searches there share its cache."""
-    return Outcomes(waiting.control_plane, waiting.cluster, waiting)
+    return OutcomeSimulator(waiting.control_plane, waiting.cluster, waiting)
 
 
-def _run_experiment(experiment: Experiment, edits: Edits, wanted: Wanted) -> Outcome:
+def _run_experiment(experiment: Experiment, edits: Edits, wanted: WantedOutcome) -> Outcome:
     """Return the experiment's outcome, including the pods that the edits themselves stop."""
     outcome = experiment.outcome(wanted)
     for edit in edits:
         if isinstance(edit, ScaleDown):
             outcome = _with_scale_down(outcome, edit, experiment.before)
-    return with_moves(outcome, moved_pods(edits), experiment.before, held_pods(edits))
+    return add_moved_pods(outcome, moved_pods(edits), experiment.before, held_pods(edits))
 
 
 def _with_scale_down(outcome: Outcome, edit: ScaleDown, before: InitialState) -> Outcome:
@@ -305,7 +318,7 @@ def _with_scale_down(outcome: Outcome, edit: ScaleDown, before: InitialState) ->
     return replace(outcome, effects=(*outcome.effects, loss))
 
 
-def with_new_nodes(experiment: Experiment, edits: Edits) -> Experiment:
+def with_node_join_times(experiment: Experiment, edits: Edits) -> Experiment:
     """Return the experiment with the times at which the nodes that the edits add may join."""
     # With `count_at_once`, the number of nodes is enough only if they join one at a time.
     one_by_one = (edit for edit in edits if isinstance(edit, AddNode) and edit.count_at_once)
@@ -315,4 +328,4 @@ def with_new_nodes(experiment: Experiment, edits: Edits) -> Experiment:
     for edit in dropwhile(lambda edit: isinstance(edit, AddNode), edits):
         if isinstance(edit, AddNode):
             late.extend(name for name in edit.names if name not in in_turn)
-    return replace(experiment, in_turn=in_turn, late=late)
+    return replace(experiment, sequential_nodes=in_turn, late_nodes=late)

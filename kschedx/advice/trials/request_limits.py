@@ -12,7 +12,7 @@ from typing import Final
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.base.record import replace
-from kschedx.base.work import MAX_EXTRA_WORK, spare_limit
+from kschedx.base.work import MAX_EXTRA_WORK, extra_work_limit_in_allowance
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, MEMORY, format_exact
@@ -29,7 +29,7 @@ MAX_WORK_OF_TRIAL: Final = MAX_EXTRA_WORK // 16
 """The note is not worth a search if one simulation costs more, as it may take a dozen or more."""
 
 
-def limit_rows(
+def highest_request_rows(
     edits: Edits, is_enough: Callable[[Edits], bool], pod: Pod, cluster: ClusterView
 ) -> Iterator[Row]:
     """Yield a note with the highest request that `is_enough` accepts, if `edits` are one cut.
@@ -46,14 +46,14 @@ def limit_rows(
     if cut.corrects_unit or cut.replaces_default:
         return
     step = _STEPS[cut.resource]
-    is_out_of_work = spare_limit(_SHARE_OF_WORK)
+    is_out_of_work = extra_work_limit_in_allowance(_SHARE_OF_WORK)
 
     def fails(amount: int) -> bool:
         return is_out_of_work() or not is_enough((replace(cut, after=amount),))
 
     # From here on, `low` is known to fit, and `high` is known not to.
     low = cut.after
-    high = min((milder.after for milder in cut.milder()), default=cut.before)
+    high = min((milder.after for milder in cut.milder_versions()), default=cut.before)
     in_range = (
         amount for amount in _guess_limits(cut, pod, cluster) if low + step <= amount < high
     )

@@ -24,13 +24,13 @@ class Review:
         self.rejected: dict[tuple[str, ...], RejectedFix] = {}
         """The first candidate that was rejected, by (name of the rule, *codes of its edits)."""
         self._last_rejected: Edits | None = None
-        self.futile: list[str] = []
+        self.undone_in_vain: list[str] = []
         """The names of those to blame whose change was taken back in a simulation, in vain."""
         self.replays = 0
         """How many sets of edits the searches have tested."""
         self.limit_hit = False
         """Whether the work limit has cut a search short."""
-        self.moves: MoveOutcome | None = None
+        self.move_outcome: MoveOutcome | None = None
         """How the search for pods to move has ended; None if there was none."""
 
     def reject(self, candidate: Candidate, rule: FixRule) -> None:

@@ -50,7 +50,7 @@ class RiskOfChange(Record, dict=True):
     """The simulation of the whole change, in an order of events that has the risk."""
     options: AssessmentOptions
     """The options with which the change was assessed for risks."""
-    known: Sequence[Risk] = ()
+    known_risks: Sequence[Risk] = ()
     """All risks that the change has without a fix."""
     rollout: StuckRollout | None = None
     """The stuck rollout, if that is the risk."""
@@ -100,7 +100,7 @@ class RiskOfChange(Record, dict=True):
         """The cluster before the change."""
         return self.run.scenario.cluster
 
-    def item(self, owner: Owner | None = None) -> Workload | None:
+    def workload_after(self, owner: Owner | None = None) -> Workload | None:
         """Return a workload as the change leaves it, by default the one at risk; None if unknown.
 
         For a CronJob, return its next Job.
@@ -110,7 +110,7 @@ class RiskOfChange(Record, dict=True):
             return cron_job.next_run()
         return self.run.world.store.workloads.get(owner)
 
-    def stored(self, owner: Owner | None = None) -> Workload | None:
+    def workload_before(self, owner: Owner | None = None) -> Workload | None:
         """Return a workload as it is before the change; None if the change creates it."""
         owner = owner or self.owner
         if owner.kind == CronJob.kind_name:
@@ -137,7 +137,7 @@ class RiskOfChange(Record, dict=True):
             # A fix must name the CronJob, since the Job of its next run has a made-up name.
             return pod_from_template(cron_job.template, cron_job, cron_job.name, {}, "")
         pods = active_pods_of(owner, world.initial.store) or active_pods_of(owner, world.store)
-        workload = self.item(owner)
+        workload = self.workload_after(owner)
         needs_new_pod = (
             owner in world.subjects or not pods or operator_of_pod(pods[0].pod, world.snapshot)
         )
@@ -149,7 +149,11 @@ class RiskOfChange(Record, dict=True):
     def has_editable_template(self) -> bool:
         """Whether the workload at risk can get another template, before the change or in it."""
         is_written = self.owner in self.run.world.subjects
-        return is_written or isinstance(self.item(), Rollable) or bool(self.cron_job(self.owner))
+        return (
+            is_written
+            or isinstance(self.workload_after(), Rollable)
+            or bool(self.cron_job(self.owner))
+        )
 
     @cached_property
     def written_limits(self) -> list[Object]:
@@ -161,10 +165,12 @@ class RiskOfChange(Record, dict=True):
         )
         return [item for item in items if item and item.namespace == self.owner.namespace]
 
-    def must_follow(self, edit: Edit) -> bool:
+    def must_follow_script(self, edit: Edit) -> bool:
         """Return whether an edit must come after the user's script, which would overwrite it."""
-        edits_a_limit = edit.edits_kind in LIMIT_KINDS
-        return edits_a_limit and any(type(item) is edit.edits_kind for item in self.written_limits)
+        edits_a_limit = edit.raised_limit_kind in LIMIT_KINDS
+        return edits_a_limit and any(
+            type(item) is edit.raised_limit_kind for item in self.written_limits
+        )
 
 
 def changed_nodes(goal: RiskOfChange) -> set[str]:

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.corrections import CorrectNodeLabel
-from kschedx.advice.edits.edit import Edit, Edits, Step, kind_of
+from kschedx.advice.edits.edit import Edit, Edits, Step, remedy_kind_of
 from kschedx.advice.edits.host_network import ChangeHostPort, DropHostPort
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.remedy_kinds import RemedyKind, Side
@@ -43,7 +43,7 @@ class Trial(Record):
     """Whether a complete fix is known, so that a partial one is useless. `search` sets it."""
     is_exact: bool = False
     """Whether the amounts are as small as they should be, so that the search leaves them."""
-    model: Candidate | None = None
+    source_candidate: Candidate | None = None
     """The candidate that these edits come from, if a remedy has already found them harmless."""
 
     # The rest matters only if the edits are tested with the user's change.
@@ -53,7 +53,7 @@ class Trial(Record):
     """The user's change with the edits, if the remedy has built it, as for the flags of a drain."""
     steps: tuple[Step, ...] = ()
     """The user's instructions for the edits in `scenario`."""
-    is_for_one: bool = False
+    is_for_one_workload: bool = False
     """Whether to leave out the other workloads that have the same cause."""
 
 
@@ -80,9 +80,9 @@ class Solver(Generic[T]):
 
     def kind_of(self, edits: Edits) -> RemedyKind:
         """Return the kind of fix that these edits would be."""
-        return kind_of(edits)
+        return remedy_kind_of(edits)
 
-    def is_first(self, fix: Candidate) -> bool:
+    def can_come_first(self, fix: Candidate) -> bool:
         """Return whether a fix is good enough to come first, so that later trials get less work."""
         return fix.complete
 
@@ -144,9 +144,11 @@ def search(
 
             if sum(not fix.is_partial for fix in fixes) >= limits.max_fixes:
                 break
-            if not known and any(map(solver.is_first, fixes)):
+            if not known and any(map(solver.can_come_first, fixes)):
                 sides = {fix.remedy_kind.side for fix in fixes if fix.complete}
-                allowance.end_if_late(1 if Side.CLUSTER in sides else _PATIENCE_FOR_CLUSTER_FIX)
+                allowance.limit_further_fixes(
+                    1 if Side.CLUSTER in sides else _PATIENCE_FOR_CLUSTER_FIX
+                )
     review.limit_hit |= allowance.ran_out
     return [*fixes[len(known) :], *harmful_fixes]
 
@@ -207,7 +209,9 @@ def _is_no_better(edits: Edits, fix: Candidate) -> bool:
     if not sizes:
         return False
     nodes = (edit for edit in edits if isinstance(edit, AddNode))
-    return any(node.differences or (node.cpu_milli, node.memory_bytes) in sizes for node in nodes)
+    return any(
+        node.difference_count or (node.cpu_milli, node.memory_bytes) in sizes for node in nodes
+    )
 
 
 def _lower_same_request(edit: Edit, other: Edit) -> bool:

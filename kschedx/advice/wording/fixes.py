@@ -11,8 +11,13 @@ from itertools import chain
 from typing import Any
 
 from kschedx.advice.candidate import Candidate, steps_for_edits
-from kschedx.advice.commands.lasting import Lasting, make_lasting, template_source, with_deletion
-from kschedx.advice.commands.new_pools import NewPool, joins_pool
+from kschedx.advice.commands.lasting import (
+    LastingStep,
+    make_lasting,
+    make_manual_step_lasting,
+    with_pod_deletion,
+)
+from kschedx.advice.commands.new_pools import NewPool, can_join_existing_pool
 from kschedx.advice.commands.node_commands import with_node_commands
 from kschedx.advice.commands.one_patch import with_joint_commands
 from kschedx.advice.edits.added_nodes import AddNode, is_new_node
@@ -33,17 +38,21 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.harm import prices_of
 from kschedx.advice.kubectl.diffs import Diff
 from kschedx.advice.kubectl.recreation import jobs_to_delete
-from kschedx.advice.prices import RestartPrice, restart_of
+from kschedx.advice.prices import RestartPrice, estimate_restart
 from kschedx.advice.wording.outcome_rows import RolloutAfterFix, drain_rows, outcome_rows
-from kschedx.advice.wording.step_rows import diffs_by_owner, place_rows, recreations
+from kschedx.advice.wording.step_rows import (
+    diffs_by_owner,
+    recreation_clauses,
+    step_consequence_rows,
+)
 from kschedx.base.record import replace
-from kschedx.base.words import best_names, capitalized, inflect, join_all
-from kschedx.diagnosis.rows.evictions import group_clause
-from kschedx.diagnosis.rows.row import Label, Row, not_simulated, result_row
+from kschedx.base.words import capitalized, inflect, join_all, join_best_node_names
+from kschedx.diagnosis.rows.evictions import restart_group_clause
+from kschedx.diagnosis.rows.row import Label, Row, not_simulated_row, result_row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.cluster.names import top_workload_name
-from kschedx.model.cluster.operators import Operated, find_object, operator_of_pod
+from kschedx.model.cluster.operators import OperatorResource, find_object, operator_of_pod
 from kschedx.model.cluster.ownership import template_owner
 from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.model.cluster.views import ClusterView
@@ -63,7 +72,7 @@ def wording_for(
     return Wording(cluster, namespace, pod, source, **options)
 
 
-def word_candidate(candidate: Candidate, wording: Wording) -> Fix:
+def describe_candidate(candidate: Candidate, wording: Wording) -> Fix:
     """Return a candidate with its action, its rows and its diffs; a harmful one as a warning."""
     fix = Fix.of(candidate)
     if fix.harm:
@@ -73,7 +82,7 @@ def word_candidate(candidate: Candidate, wording: Wording) -> Fix:
     return _with_group_harm(fix, wording)
 
 
-def _source_of_spec(pod: Pod, snapshot: Snapshot, namespace: str) -> Operated | str:
+def _source_of_spec(pod: Pod, snapshot: Snapshot, namespace: str) -> OperatorResource | str:
     """Return what defines the pod's spec, such as "Deployment web".
 
     Return "" for an operator's pod that exists already.
@@ -87,7 +96,7 @@ def _of_edits(fix: Fix, wording: Wording) -> Fix:
     """Return a fix that consists of edits with its action, rows, diffs and final commands."""
     fix, selector_edits = _with_pool_selector(fix, wording)
     # If the pod is yet to be made from a new template, the edits cause no restart of their own.
-    restart = RestartPrice() if wording.new else restart_of(fix.edits, wording)
+    restart = RestartPrice() if wording.new else estimate_restart(fix.edits, wording)
     drawbacks = prices_of(fix.edits, wording.pod, wording.cluster)
     lasting_steps = _make_steps_lasting(fix, wording)
     diffs = diffs_by_owner(lasting_steps, wording)
@@ -109,10 +118,10 @@ def _of_edits(fix: Fix, wording: Wording) -> Fix:
         *(row for row in move_rows(fix.edits, wording) if row.text not in effect_texts),
         *(Row(Label.HARM, text) for text in drawbacks),
         *action_notes,
-        *(fix.advice.notes if fix.advice else ()),
+        *(fix.source_step.notes if fix.source_step else ()),
         *(row for edit in fix.edits for row in edit.rows(wording)),
         *_update_policy_rows(fix, wording),
-        *place_rows(lasting_steps, wording),
+        *step_consequence_rows(lasting_steps, wording),
         *_git_rows(fix, diffs),
     )
     joined_steps = with_joint_commands(fix.steps, wording.pod, wording.cluster.snapshot)
@@ -129,7 +138,7 @@ def _with_pool_selector(fix: Fix, wording: Wording) -> tuple[Fix, Edits]:
     """
     nodes = [edit.node for edit in fix.edits if isinstance(edit, AddNodeGroup)]
     for edit in fix.edits:
-        if isinstance(edit, AddNode) and not joins_pool(edit, wording):
+        if isinstance(edit, AddNode) and not can_join_existing_pool(edit, wording):
             nodes.append(edit)
     pools = filter(None, (NewPool.of(node, wording) for node in nodes))
     by_label = {change.key: change for pool in pools for change in pool.selector_edits()}
@@ -203,7 +212,7 @@ def _selector_rows(selector_edits: Edits, restart: RestartPrice, wording: Wordin
         return
     reason = "the pod selects its pool by name, so that must change too"
     has_rollout_anyway = wording.new or restart.starts_rollout
-    if not has_rollout_anyway and restart_of(selector_edits, wording).starts_rollout:
+    if not has_rollout_anyway and estimate_restart(selector_edits, wording).starts_rollout:
         yield Row(Label.HARM, f"{reason}. That starts a rollout, which was not simulated")
     else:
         yield Row(Label.NOTE, reason)
@@ -241,17 +250,19 @@ def _with_group_harm(fix: Fix, wording: Wording) -> Fix:
     deletes = any(
         step.command and key in step.deleted_pods and not step.may_be_gone for step in fix.steps
     )
-    clause = group_clause([key], wording.cluster.snapshot, wording.namespace) if deletes else ""
+    clause = (
+        restart_group_clause([key], wording.cluster.snapshot, wording.namespace) if deletes else ""
+    )
     return fix.with_rows(Row(Label.HARM, f"deleting the pod {clause}")) if clause else fix
 
 
-def _make_steps_lasting(fix: Fix, wording: Wording) -> list[Lasting]:
+def _make_steps_lasting(fix: Fix, wording: Wording) -> list[LastingStep]:
     """Return the fix's steps, each with advice on where to make it so that no tool reverts it.
 
     That may be a Helm release, or the custom resource of an operator. A step has an `owner` if it
     is made in such a custom resource.
     """
-    lasting_steps: list[Lasting] = []
+    lasting_steps: list[LastingStep] = []
     custom_resource_edits: list[Edit] = []
     for step in fix.steps:
         lasting = make_lasting(step, wording, custom_resource_edits)
@@ -261,10 +272,10 @@ def _make_steps_lasting(fix: Fix, wording: Wording) -> list[Lasting]:
         elif step.deleted_pods and lasting.step.deployed_by and not lasting.step.command:
             # The step has lost its command, which also deleted pods. That becomes its own step.
             deletion = RecreatePods(step.deleted_pods).step(wording.pod, wording.cluster)
-            lasting_steps.append(Lasting(deletion))
+            lasting_steps.append(LastingStep(deletion))
     if all(lasting.step.command for lasting in lasting_steps if lasting.step.owner):
         if custom_resource_edits:
-            return with_deletion(lasting_steps, custom_resource_edits, wording)
+            return with_pod_deletion(lasting_steps, custom_resource_edits, wording)
         return lasting_steps
     # Part of the custom resource's change has no command. With only the rest of it, a deleted pod
     # would come back with the same problem, so neither that rest nor the deletion gets a command.
@@ -280,10 +291,10 @@ def _describe_action(fix: Fix, wording: Wording) -> tuple[str, tuple[Row, ...]]:
     """Return the sentence that tells the user what to do, and notes on what does not fit in it."""
     edits = fix.edits
     clauses = []
-    if fix.advice:
+    if fix.source_step:
         # The fix's first edits carry out a manual step, whose own words describe them.
-        edits = edits[len(fix.advice.edits) :]
-        clauses.append(fix.advice.action)
+        edits = edits[len(fix.source_step.edits) :]
+        clauses.append(fix.source_step.action)
     clauses.extend(_edit_clauses(edits, wording))
 
     # A proviso is a condition that only the user can judge, such as "if the app can do with that".
@@ -294,7 +305,7 @@ def _describe_action(fix: Fix, wording: Wording) -> tuple[str, tuple[Row, ...]]:
     elif provisos:
         notes.append(Row(Label.NOTE, f"only {', and '.join(provisos)}"))
 
-    follow_ups = list(dict.fromkeys(recreations(fix.steps, wording)))
+    follow_ups = list(dict.fromkeys(recreation_clauses(fix.steps, wording)))
     if follow_ups and len(clauses) > 1:  # The sentence is long enough already.
         notes.append(Row(Label.NOTE, f"you must also {join_all(follow_ups)}"))
     else:
@@ -308,7 +319,7 @@ def _edit_clauses(edits: Edits, wording: Wording) -> Iterator[str]:
     """Yield a clause for each edit, or a joint one for all edits of a class that has one."""
     for edit in edits:
         first, *others = (other for other in edits if type(other) is type(edit))
-        joint_clause = first.describe_with(others, wording) if others else ""
+        joint_clause = first.describe_together(others, wording) if others else ""
         if not joint_clause:
             yield edit.describe(wording)
         elif edit is first:
@@ -322,8 +333,8 @@ def _describe_manual_step(fix: Fix, step: ManualStep, wording: Wording) -> Fix:
     """
     if not step.in_template:
         return fix.with_description(step.action, (*step.untested_rows, *step.diff_rows))
-    restart = restart_of(fix.edits, wording)
-    lasting = template_source(step, wording)
+    restart = estimate_restart(fix.edits, wording)
+    lasting = make_manual_step_lasting(step, wording)
     steps = (lasting.step,) if lasting.step.owner else fix.steps
     fix = replace(fix, steps=steps)
     rows = *step.untested_rows, *_restart_rows(fix, restart), *lasting.rows
@@ -367,26 +378,26 @@ def _name_new_place(fix: Fix) -> str:
     if not nodes or all(isinstance(edit, AddNode) for edit in fix.edits):
         return ""
     names = ["the new node" if is_new_node(name) else name for name in nodes]
-    return best_names(names, fix.other_nodes)
+    return join_best_node_names(names, fix.other_nodes)
 
 
 def _unsimulated_rows(fix: Fix, wording: Wording) -> Iterator[Row]:
     """Yield what is known of a fix that was not simulated, and at most replayed for one pod."""
     if fix.is_for_second_cause:
-        yield not_simulated("removes the pod's second obstacle")
+        yield not_simulated_row("removes the pod's second obstacle")
     elif fix.replayed and fix.nodes:
         yield result_row("one pod fits a node")
         yield Row(Label.UNSURE, "whether all pods then start was not simulated")
     elif not any(row.label is Label.RESULT and row.is_replayed for row in fix.notes):
-        yield not_simulated(fix.advice.result if fix.advice else "")
+        yield not_simulated_row(fix.source_step.result if fix.source_step else "")
     if fix.evicts:
         yield Row(
             Label.HARM, f"evicts {wording.pods(fix.evicts)} to schedule one pod", is_replayed=True
         )
     if fix.is_estimate:
         yield Row(Label.UNSURE, "that number is estimated from the requests of the waiting pods")
-    if fix.advice and fix.advice.why_untested:
-        yield Row(Label.UNSURE, fix.advice.why_untested)
+    if fix.source_step and fix.source_step.why_untested:
+        yield Row(Label.UNSURE, fix.source_step.why_untested)
 
 
 def _restart_rows(fix: Fix, restart: RestartPrice) -> Iterator[Row]:

@@ -23,15 +23,15 @@ from kschedx.diagnosis.rows.losses import (
 from kschedx.diagnosis.rows.outcomes import (
     Dip,
     both_or_all,
+    describe_added_nodes,
+    describe_scheduled_pods,
     describe_stop,
-    growth,
-    scheduled_pods,
     what_stops_the_rest,
     why_uncertain,
 )
-from kschedx.diagnosis.rows.row import Label, Row, not_simulated, result_row
+from kschedx.diagnosis.rows.row import Label, Row, not_simulated_row, result_row
 from kschedx.model.api.pod import Pod
-from kschedx.replay.simulate.effect import worse_than
+from kschedx.replay.simulate.effect import effects_worse_than
 from kschedx.replay.simulate.outcome import DrainEndState, Outcome, Stop, StopCode
 
 
@@ -54,7 +54,7 @@ def outcome_rows(
     `where` names the nodes that a single pod gets, such as "n1 or n2". It is left out if empty.
     """
     if outcome.not_checked:
-        yield not_simulated("may not help all pods")
+        yield not_simulated_row("may not help all pods")
         yield Row(Label.UNSURE, outcome.not_checked)
     else:
         yield from _result_rows(outcome, wording, rollout, where)
@@ -82,7 +82,7 @@ def _result_rows(
 ) -> Iterator[Row]:
     """Yield the Result rows. If success depends on the order of events, they give the best case."""
     shown = outcome.best if outcome.may_fail else outcome
-    scale_up = growth(shown)  # Words such as "Karpenter adds 2 nodes", or empty.
+    scale_up = describe_added_nodes(shown)  # Words such as "Karpenter adds 2 nodes", or empty.
     text = _describe_achievement(shown, wording, rollout, "" if scale_up else where)
     if wording.baseline and wording.baseline.victims and not outcome.harm.most:
         text += ", without an eviction"
@@ -126,9 +126,11 @@ def _describe_achievement(
         return f"{pods} created and scheduled"
     falls_short = outcome.placed < outcome.waiting or not (outcome.reaches_goal or outcome.waiting)
     if falls_short:
-        return scheduled_pods(outcome) if outcome.best.placed else "this alone is not enough"
+        return (
+            describe_scheduled_pods(outcome) if outcome.best.placed else "this alone is not enough"
+        )
     if outcome.waiting > 1:
-        return scheduled_pods(outcome)
+        return describe_scheduled_pods(outcome)
     if not outcome.nodes:
         return "no pod is left Pending"
     return f"the pod is scheduled on {where}" if where else "the pod is scheduled"
@@ -155,7 +157,7 @@ def _harm_rows(outcome: Outcome, wording: Wording) -> Iterator[Row]:
     baseline = wording.baseline
     if dip := Dip.of(outcome, wording, baseline):
         yield dip.row
-    if outcome.victims and baseline and baseline.harm.figures == outcome.harm.figures:
+    if outcome.victims and baseline and baseline.harm.summary_key == outcome.harm.summary_key:
         yield Row(Label.NOTE, f"still {all_victims(outcome, wording)}, as without this fix")
     else:
         yield from eviction_rows(outcome, wording)
@@ -190,7 +192,7 @@ def drain_rows(outcome: Outcome, end_state: DrainEndState, wording: Wording) -> 
         yield Row(Label.RESULT, f"also schedules {wording.pods(others)}", is_replayed=True)
 
     # An effect is what happens to the Ready pods of one workload.
-    worse_effects = worse_than(end_state.effects, without_fix.effects)
+    worse_effects = effects_worse_than(end_state.effects, without_fix.effects)
     yield from lost_claim_rows(end_state, without_fix)
     yield from loss_rows(worse_effects, wording, suffix=_while_cordoned(end_state))
     yield from _pending_rows(end_state, wording)
@@ -222,7 +224,9 @@ def drain_rows(outcome: Outcome, end_state: DrainEndState, wording: Wording) -> 
 
 def _pending_rows(end_state: DrainEndState, wording: Wording) -> Iterator[Row]:
     """Yield rows on the workloads that keep their Ready pods, but have a Pending one in the end."""
-    short_workloads = {effect.workload for effect in end_state.effects if effect.is_short}
+    short_workloads = {
+        effect.workload for effect in end_state.effects if effect.ends_with_fewer_pods
+    }
     workloads = [
         outcome.workload
         for outcome in end_state.workloads

@@ -8,14 +8,14 @@ that concerns Kueue.
 from collections.abc import Iterator
 
 from kschedx.base.words import inflect, join_few_names
-from kschedx.diagnosis.rows.row import Label, Row, not_simulated, result_row
+from kschedx.diagnosis.rows.row import Label, Row, not_simulated_row, result_row
 from kschedx.replay.simulate.outcome import AdmissionStage, Outcome, QueueEndState
 
 
 def queue_rows(outcome: Outcome, end_state: QueueEndState) -> Iterator[Row]:
     """Yield what Kueue and the scheduler do with a workload after a fix, and who is evicted."""
     if outcome.not_checked:
-        yield not_simulated("this obstacle is gone, and others may remain")
+        yield not_simulated_row("this obstacle is gone, and others may remain")
         yield Row(Label.UNSURE, outcome.not_checked)
     else:
         yield result_row(_describe_achievement(outcome, end_state))

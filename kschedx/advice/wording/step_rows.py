@@ -2,26 +2,26 @@
 
 A step is the instruction for one change, and its `target` is the object to change. For example, the
 pod template of a Job is immutable, so its step gets a row that the Job must be recreated. A
-`Lasting` is a step with advice on where to make it, so that no tool such as Helm reverts it.
+`LastingStep` is a step with advice on where to make it, so that no tool such as Helm reverts it.
 """
 
 from collections.abc import Iterator, Sequence
 from itertools import accumulate
 from typing import Any, Final
 
-from kschedx.advice.commands.lasting import Lasting
+from kschedx.advice.commands.lasting import LastingStep
 from kschedx.advice.edits.deletions import RecreatePods
 from kschedx.advice.edits.drains import SetOperatorField
 from kschedx.advice.edits.edit import KUBELET, Step, Wording
 from kschedx.advice.kubectl.diffs import Diff, diff_of, field_diff
-from kschedx.advice.kubectl.recreation import recreatable
+from kschedx.advice.kubectl.recreation import find_recreatable
 from kschedx.base.record import replace
 from kschedx.base.words import inflect
 from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.api.json_patch import Operation, as_document, patched
+from kschedx.model.api.json_patch import Operation, as_document, patched_document
 from kschedx.model.api.workloads.workload import Scalable
 from kschedx.model.cluster.operators import find_object
-from kschedx.model.cluster.ownership import pod_owner_kind, written_spec
+from kschedx.model.cluster.ownership import manifest_pod_spec, pod_owner_kind
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.snapshot.kinds import POD_SPEC_PATHS, WORKLOADS_BY_NAME
 
@@ -34,7 +34,7 @@ _WHAT_TO_RECREATE: Final = {
 _JOB_KINDS: Final = ("Job", "Job.batch.volcano.sh", "CronJob")
 
 
-def recreations(steps: Sequence[Step], wording: Wording) -> Iterator[str]:
+def recreation_clauses(steps: Sequence[Step], wording: Wording) -> Iterator[str]:
     """Yield clauses such as "recreate the pod", for the sentence that says what to do."""
     for step in steps:
         if step.target and step.target.kind in _WHAT_TO_RECREATE and _target_exists(step, wording):
@@ -47,7 +47,7 @@ def _target_exists(step: Step, wording: Wording) -> bool:
     return not (is_planned or step.owner)
 
 
-def place_rows(lasting_steps: Sequence[Lasting], wording: Wording) -> Iterator[Row]:
+def step_consequence_rows(lasting_steps: Sequence[LastingStep], wording: Wording) -> Iterator[Row]:
     """Yield what the steps entail. The "In git" rows that name a step's owner are left out."""
     for lasting in lasting_steps:
         yield from (row for row in lasting.rows if row.label is not Label.IN_GIT)
@@ -111,7 +111,7 @@ def _describe_target(target: ObjectIdentity, wording: Wording) -> str:
 
 
 def diffs_by_owner(
-    lasting_steps: Sequence[Lasting], wording: Wording
+    lasting_steps: Sequence[LastingStep], wording: Wording
 ) -> dict[tuple[Row, ...], list[Diff]]:
     """Return the steps' diffs, keyed by the "In git" rows that say where to make them.
 
@@ -142,14 +142,14 @@ def _diff_of_patches(
     if target.kind in POD_SPEC_PATHS and (item is None or target.kind in ("Pod", *_JOB_KINDS)):
         # Such a patch is for the pod spec as a manifest has it, so that spec is wrapped in the
         # fields that lead to it. No manifest has `priority`, which is computed from the class.
-        source = recreatable(target, wording.pod, snapshot) or wording.pod
-        before = as_document(replace(written_spec(source), priority=None))
+        source = find_recreatable(target, wording.pod, snapshot) or wording.pod
+        before = as_document(replace(manifest_pod_spec(source), priority=None))
         for field in reversed(POD_SPEC_PATHS[target.kind].split("/")[1:]):
             before = {field: before}
-    if item is not None and patched(before, patch) is None:
+    if item is not None and patched_document(before, patch) is None:
         # The patch needs a field that kschedx does not read, so take the object as it was given.
         before = snapshot.original(item) or _with_parents(before, patch)
-    after = patched(before, patch)
+    after = patched_document(before, patch)
     return (
         None
         if after in (None, before)
@@ -196,9 +196,10 @@ def _with_parents(document: Any, patch: Sequence[Operation]) -> Any:
             continue
         # For "/spec/a/b", the parents are "", "/spec" and "/spec/a".
         for parent in accumulate(operation["path"].split("/")[:-1], "{}/{}".format):
-            # `patched` returns None if a path does not exist, so a removal tests for the parent.
-            is_missing = patched(document, [{"op": "remove", "path": parent}]) is None
+            # `patched_document` returns None if a path does not exist, so a removal tests for the
+            # parent.
+            is_missing = patched_document(document, [{"op": "remove", "path": parent}]) is None
             if is_missing and parent:
                 add_parent = [{"op": "add", "path": parent, "value": {}}]
-                document = patched(document, add_parent) or document
+                document = patched_document(document, add_parent) or document
     return document

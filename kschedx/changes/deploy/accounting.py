@@ -30,7 +30,7 @@ from kschedx.model.snapshot.kinds import BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.differences import FieldChange, differences
 from kschedx.replay.apiserver.fields import SchemaCheck
-from kschedx.replay.apiserver.named import Named
+from kschedx.replay.apiserver.named import RequestedObject
 from kschedx.replay.apiserver.validation import as_invalid
 from kschedx.replay.apiserver.write import Write, schema_in
 
@@ -65,7 +65,7 @@ _DESCRIPTIVE_ANNOTATIONS: Final = (
 _HARMLESS_FINALIZERS: Final = ("kubernetes.io/", "service.kubernetes.io/", "foregroundDeletion")
 
 
-class WriteAccount(Record, dict=True):
+class FieldTreatments(Record, dict=True):
     """Sorts the changed fields of one write by their treatments. The write is not a deletion."""
 
     write: Write
@@ -75,7 +75,7 @@ class WriteAccount(Record, dict=True):
     def role(self) -> KindRole:
         return role_of_write(self.write, self.cluster)
 
-    def with_treatment(self, treatment: Treatment) -> list[FieldChange]:
+    def changes_with_treatment(self, treatment: Treatment) -> list[FieldChange]:
         """Return the changed fields that get this treatment."""
         return [change for change, actual in self._changes_and_treatments if actual is treatment]
 
@@ -86,17 +86,18 @@ class WriteAccount(Record, dict=True):
         whole object. For any other object, it names the fields.
         """
         name = self.write.name
-        unknown_changes = self.with_treatment(Treatment.UNKNOWN)
+        unknown_changes = self.changes_with_treatment(Treatment.UNKNOWN)
         if self.role is KindRole.MAY_CHANGE_PODS and unknown_changes:
             yield Doubt(
-                f"what {short_name(name)} does to pods is not simulated",
+                f"what {without_api_group(name)} does to pods is not simulated",
                 code=_doubt_code_for(name),
                 objects=(name,),
             )
         elif unknown_changes:
             fields = list(dict.fromkeys(_describe_field(change) for change in unknown_changes))
             message = (
-                f"the effect of {join_few_names(fields)} in {short_name(name)} is not simulated"
+                f"the effect of {join_few_names(fields)} in {without_api_group(name)} "
+                "is not simulated"
             )
             yield Doubt(message, is_about_outcome=False, code=DoubtCode.FIELD, objects=(name,))
 
@@ -165,7 +166,7 @@ def _describe_field(change: FieldChange) -> str:
     return change.path[1] if change.path[0] == "metadata" else format_path(change.path)
 
 
-def short_name(name: ObjectName) -> ObjectName:
+def without_api_group(name: ObjectName) -> ObjectName:
     """Return a name without the API group of its kind."""
     return replace(name, kind=name.kind.partition(".")[0])
 
@@ -177,7 +178,7 @@ def deletion_doubts(write: Write, cluster: Snapshot) -> Iterator[Doubt]:
     """
     role = role_of_write(write, cluster)
     name = write.name
-    deleted = short_name(name) if name.name else f"{short_name(name).kind} objects"
+    deleted = without_api_group(name) if name.name else f"{without_api_group(name).kind} objects"
     if role is KindRole.MAY_CHANGE_PODS:
         message = f"what the deletion of {deleted} does to pods is not simulated"
         yield Doubt(message, code=_doubt_code_for(name), objects=(name,))
@@ -204,7 +205,9 @@ def _doubt_code_for(name: ObjectName) -> DoubtCode:
     return DoubtCode.CUSTOM_RESOURCE if is_custom else DoubtCode.POLICY
 
 
-def unread_edit(named: Named, verb: str, patch: Any, keys: Sequence[str]) -> Write:
+def write_for_unread_object(
+    named: RequestedObject, verb: str, patch: Any, keys: Sequence[str]
+) -> Write:
     """Return the write for a kubectl command that edits an object which kschedx has not read.
 
     Without the old object, the write can only list the fields that the command touches. `patch` is
@@ -213,7 +216,7 @@ def unread_edit(named: Named, verb: str, patch: Any, keys: Sequence[str]) -> Wri
     problems: tuple[InvalidField, ...] = ()
     if isinstance(patch, dict):  # a merge patch
         changes = differences(None, patch, named.schema) or (FieldChange(("spec",), None, ""),)
-        problems = tuple(map(as_invalid, SchemaCheck(patch, named.schema).wrong))
+        problems = tuple(map(as_invalid, SchemaCheck(patch, named.schema).wrong_types))
     elif isinstance(patch, list):  # a JSON patch
         paths = (str(value_at(operation, "path")).strip("/").split("/") for operation in patch)
         changes = tuple(FieldChange(tuple(path), None, new=True) for path in paths)
@@ -225,7 +228,7 @@ def unread_edit(named: Named, verb: str, patch: Any, keys: Sequence[str]) -> Wri
     return Write(None, None, named, compare=lambda: changes, problems=problems)
 
 
-def made_secrets(write: Write) -> Iterator[ObjectName]:
+def secrets_made_by_operator(write: Write) -> Iterator[ObjectName]:
     """Yield the Secret that an operator makes for a written resource, such as a Certificate."""
     kind, _, group = write.name.kind.partition(".")
     if write.after and (path := SECRET_NAMES.get((group, kind))):
@@ -233,7 +236,7 @@ def made_secrets(write: Write) -> Iterator[ObjectName]:
         yield ObjectName("Secret", write.name.namespace, name)
 
 
-def may_make_objects(write: Write) -> bool:
+def may_create_config_objects(write: Write) -> bool:
     """Return whether a written object may create ConfigMaps or Secrets that kschedx cannot name.
 
     That is so for a Job, and for a custom resource whose purpose is not known.

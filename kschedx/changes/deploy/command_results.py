@@ -14,7 +14,7 @@ from kschedx.base.words import format_count, inflect
 from kschedx.changes.deploy.commands import DeleteObjects, EditObjects
 from kschedx.changes.deploy.simulated import SimulatedScript
 from kschedx.changes.deploy.steps import CommandEnd
-from kschedx.changes.deploy.waits import why_in_vain
+from kschedx.changes.deploy.waits import why_wait_never_ends
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.risk import certainty_verb
 from kschedx.model.api.pod import Pod
@@ -37,7 +37,7 @@ class CommandResult(Record):
     @property
     def line(self) -> int:
         """The line number of the command; 0 if all commands of the script are on one line."""
-        return self.end.command.line if self.run.has_lines else 0
+        return self.end.command.line if self.run.has_several_lines else 0
 
     @property
     def is_patch(self) -> bool:
@@ -46,16 +46,18 @@ class CommandResult(Record):
     @property
     def prunes(self) -> bool:
         """Whether this part deletes the objects that the applied manifests no longer have."""
-        return isinstance(self.end.command, DeleteObjects) and self.end.command.follows_apply
+        return isinstance(self.end.command, DeleteObjects) and self.end.command.is_pruning
 
     @property
     def is_last_write(self) -> bool:
         """Whether no later part of the same command writes, as the rollback of Helm does."""
         later_ends = self.run.ends[self.position + 1 :]
-        return not any(end.writes for end in later_ends if end.whole is self.end.whole)
+        return not any(
+            end.writes for end in later_ends if end.whole_command is self.end.whole_command
+        )
 
     @property
-    def interruption(self) -> str:
+    def interruption_clause(self) -> str:
         """A clause that says that this read-only command stops the script before its next change.
 
         An example is a `kubectl diff` that fails under `set -e`. The clause is empty if the command
@@ -64,11 +66,13 @@ class CommandResult(Record):
         end = self.end
         if not end.request.interruption:
             return ""
-        remaining = dropwhile(lambda command: command is not end.whole, self.run.commands)
-        next_change = next((command for command in remaining if command.may_change), None)
-        if next_change is None or any(other.whole is next_change for other in self.run.ends):
+        remaining = dropwhile(lambda command: command is not end.whole_command, self.run.commands)
+        next_change = next((command for command in remaining if command.may_change_cluster), None)
+        if next_change is None or any(
+            other.whole_command is next_change for other in self.run.ends
+        ):
             return ""
-        verb = certainty_verb(is_certain=not end.request.may_interrupt)
+        verb = certainty_verb(is_certain=not end.request.is_interruption_uncertain)
         return f"{end.command.name} {verb} stop the script before line {next_change.line}"
 
     def endless_wait(self) -> tuple[ObjectName | None, Summary] | None:
@@ -79,7 +83,7 @@ class CommandResult(Record):
         a stuck rollout, which is reported as such.
         """
         run = self.run
-        awaited = self.end.awaited
+        awaited = self.end.awaited_in_vain
         if awaited is None or run.world.not_checked:
             return None
         owner = run.world.store.top_owner(owner_of(awaited.metadata) or Owner.of(awaited))
@@ -88,18 +92,18 @@ class CommandResult(Record):
         if owner in run.rollouts and not run.rollouts[owner].succeeds:
             return None
         # Later commands may change the cluster, so look at the state right after this command.
-        run_so_far = run.until(lambda end: end.command == self.end.command)
-        why = why_in_vain(awaited, run_so_far.result.simulation, run.scenario.control_plane)
+        run_so_far = run.cut_short_after(lambda end: end.command == self.end.command)
+        why = why_wait_never_ends(awaited, run_so_far.result.simulation, run.scenario.control_plane)
         workload = ObjectName(*owner) if isinstance(awaited, Pod | Workload) else None
         return workload, why
 
 
-def flow_of(run: SimulatedScript) -> Iterator[str]:
+def describe_script_flow(run: SimulatedScript) -> Iterator[str]:
     """Yield sentences on whether the script goes on after a failure, and how much it skips."""
     failed_ends = (end for end in run.ends if end.fails and not end.request.interruption)
-    if any(end.whole is not run.ends[-1].whole for end in failed_ends):
+    if any(end.whole_command is not run.ends[-1].whole_command for end in failed_ends):
         yield "The script goes on after a command has failed."
-    # The parts of one command have the same `whole`, and count once.
-    reached = len({id(end.whole) for end in run.ends})
+    # The parts of one command have the same `whole_command`, and count once.
+    reached = len({id(end.whole_command) for end in run.ends})
     if unreached := len(run.commands) - reached:
         yield f"{format_count(unreached, 'command')} {inflect(unreached, 'is', 'are')} not reached."

@@ -14,7 +14,11 @@ from collections.abc import Callable, Iterator, Sequence
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
-from kschedx.changes.deploy.accounting import WriteAccount, deletion_doubts, unread_edit
+from kschedx.changes.deploy.accounting import (
+    FieldTreatments,
+    deletion_doubts,
+    write_for_unread_object,
+)
 from kschedx.changes.deploy.contents import contents_after_patch
 from kschedx.changes.deploy.errors import UndecidedError
 from kschedx.changes.deploy.kind_roles import KindRole, role_of
@@ -24,7 +28,7 @@ from kschedx.changes.deploy.request import DeletedOwner, Request
 from kschedx.changes.deploy.script_server import ScriptServer
 from kschedx.changes.deploy.selection import Selection
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
-from kschedx.changes.scenarios.missing_input import saving_rows
+from kschedx.changes.scenarios.missing_input import how_to_save_rows
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.core import Service, ServiceAccount
 from kschedx.model.api.meta import DEFAULT_NAMESPACE, Object
@@ -34,13 +38,13 @@ from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.kinds import WORKLOADS, Kind
-from kschedx.model.snapshot.snapshot import Contents
+from kschedx.model.snapshot.snapshot import ConfigContents
 from kschedx.replay.apiserver.errors import NoNamespaceError, RefusedError
-from kschedx.replay.apiserver.named import Named, OtherKind
+from kschedx.replay.apiserver.named import OtherKind, RequestedObject
 from kschedx.replay.apiserver.write import Write
 
 
-class Progress(Record):
+class ScriptProgress(Record):
     """The state of the script, which a command with several parts can query between them."""
 
     server: Callable[[], ScriptServer]
@@ -67,19 +71,19 @@ class Command(Record, kw_only=True):
         return f"{self.program} {self.verb}"
 
     @property
-    def may_change(self) -> bool:
+    def may_change_cluster(self) -> bool:
         """Whether the command may write or delete objects."""
         return False
 
     @property
-    def defers(self) -> bool:
+    def simulates_operator_resources(self) -> bool:
         """Whether the command's writes to the custom resources of known operators are simulated.
 
         The pods of such a resource are simulated after the script.
         """
         return False
 
-    def parts(self, progress: Progress) -> Iterator["Command"]:
+    def parts(self, progress: ScriptProgress) -> Iterator["Command"]:
         """Yield the steps of the command, such as the hooks, writes and waits of `helm upgrade`.
 
         The caller carries out each step before it asks for the next.
@@ -102,12 +106,14 @@ class Command(Record, kw_only=True):
             self._if_none_matches(server, request)
         return request
 
-    def _is_left_out(self, named: Named, server: ScriptServer) -> bool:
+    def _is_left_out(self, named: RequestedObject, server: ScriptServer) -> bool:
         """Return whether the fix that is being tested omits the change of this object."""
-        return self.may_change and server.leaves_out(self._with_namespace(named, server).address)
+        return self.may_change_cluster and server.fix_omits(
+            self._with_namespace(named, server).object_name
+        )
 
     def _record_refusal(
-        self, named: Named, error: RefusedError, server: ScriptServer, request: Request
+        self, named: RequestedObject, error: RefusedError, server: ScriptServer, request: Request
     ) -> None:
         """Add a refusal to the request, or only a doubt if a missing object may in fact exist."""
         kind = named.kind
@@ -116,14 +122,14 @@ class Command(Record, kw_only=True):
         if (
             is_missing
             and isinstance(kind, Kind)
-            and not (server.first.read(kind.type) or server.has_read(kind.type))
+            and not (server.initial.read(kind.type) or server.input_has_any(kind.type))
         ):
             request.doubts.append(_kind_not_read_error(kind, server).doubt)
-            request.not_in_input.append(error)
+            request.not_in_input_errors.append(error)
         else:
             request.refusals.append(error)
 
-    def _send_object(self, named: Named, server: ScriptServer, request: Request) -> None:
+    def _send_object(self, named: RequestedObject, server: ScriptServer, request: Request) -> None:
         """Carry out the command for one of its objects, whether or not the kind is tracked."""
         kind = named.kind
         role = self._note_and_get_role(named, server)
@@ -131,47 +137,51 @@ class Command(Record, kw_only=True):
             self._send_tracked(named, kind, server, request)
             return
         self._send_untracked(named, role, server, request)
-        if self.may_change:
+        if self.may_change_cluster:
             # Whatever the server knew of the object's fields is out of date now.
-            server.known.forget(self._with_namespace(named, server).address)
+            server.known.forget(self._with_namespace(named, server).object_name)
 
-    def _note_and_get_role(self, named: Named, server: ScriptServer) -> KindRole:
+    def _note_and_get_role(self, named: RequestedObject, server: ScriptServer) -> KindRole:
         """Return how the simulation handles an object, and note in the server that it is written.
 
         Raises UndecidedError if the kind would be simulated, but could not be read.
         """
         kind = named.kind
         role = role_of(named.kind, named.name)
-        if self.may_change:
+        if self.may_change_cluster:
             server.written.add((kind.name, named.name))
             # Later dry runs on the real server must know that it has not seen this change.
             if named.manifest is None or isinstance(self, DeleteObjects):
-                server.touched.add(self._with_namespace(named, server).address)
+                server.touched.add(self._with_namespace(named, server).object_name)
             if isinstance(self, DeleteObjects):
-                server.deleted |= {self._with_namespace(named, server).address}
+                server.deleted |= {self._with_namespace(named, server).object_name}
 
         if isinstance(kind, OtherKind):
             return role
         # If the input has no ServiceAccounts, only their existence is followed, as for Secrets.
-        if kind.type is ServiceAccount and not server.has_read(ServiceAccount):
+        if kind.type is ServiceAccount and not server.input_has_any(ServiceAccount):
             return KindRole.REFERRED_TO
         # By default, the scheduler spreads the pods that one Service selects.
-        if kind.type is Service and server.has_read(Service):
+        if kind.type is Service and server.input_has_any(Service):
             return KindRole.SIMULATED
         if role is KindRole.DEFERRED:
-            role = KindRole.SIMULATED if self.defers else KindRole.MAY_CHANGE_PODS
+            role = (
+                KindRole.SIMULATED
+                if self.simulates_operator_resources
+                else KindRole.MAY_CHANGE_PODS
+            )
         if role is KindRole.SIMULATED and kind.name in server.snapshot.unread:
             raise _kind_not_read_error(kind, server)
         return role
 
     def _send_tracked(
-        self, named: Named, kind: Kind, server: ScriptServer, request: Request
+        self, named: RequestedObject, kind: Kind, server: ScriptServer, request: Request
     ) -> None:
         """Carry out the command for objects that the simulation tracks. Subclasses also write."""
-        request.found.extend(self._find(named, kind, server))
+        request.found_objects.extend(self._find(named, kind, server))
 
     def _send_untracked(
-        self, named: Named, role: KindRole, server: ScriptServer, request: Request
+        self, named: RequestedObject, role: KindRole, server: ScriptServer, request: Request
     ) -> None:
         """Carry out the command for an object that is not tracked. May raise UndecidedError."""
 
@@ -186,30 +196,30 @@ class Command(Record, kw_only=True):
         named = self.selection.named[0]
         selection = self.selection
         place = ""
-        if isinstance(named.kind, Kind) and named.kind.namespaced and not selection.everywhere:
+        if isinstance(named.kind, Kind) and named.kind.namespaced and not selection.all_namespaces:
             place = f" in namespace {self._namespace(named, server)}"
         if named.name or selection.labels is EVERYTHING:
             return f"there is no such {named.kind.name}{place}"
         return f"no {named.kind.name}{place} matches {selection.labels}"
 
-    def _address(self, named: Named, server: ScriptServer) -> tuple[str, str, str]:
+    def _address(self, named: RequestedObject, server: ScriptServer) -> tuple[str, str, str]:
         """Return the kind, namespace and name, which are the key of `Request.rewritten`."""
         return named.kind.name, self._namespace(named, server), named.name
 
-    def _with_namespace(self, named: Named, server: ScriptServer) -> Named:
+    def _with_namespace(self, named: RequestedObject, server: ScriptServer) -> RequestedObject:
         """Return `named` with the namespace that kubectl would use for it."""
         return named.in_namespace(self._namespace(named, server))
 
-    def _namespace(self, named: Named, server: ScriptServer) -> str:
+    def _namespace(self, named: RequestedObject, server: ScriptServer) -> str:
         return self.selection.namespace_of(
             named, server.snapshot.context_namespace or DEFAULT_NAMESPACE
         )
 
-    def _find(self, named: Named, kind: Kind, server: ScriptServer) -> list[Object]:
+    def _find(self, named: RequestedObject, kind: Kind, server: ScriptServer) -> list[Object]:
         return self.selection.find(named, kind, server.snapshot, self._namespace(named, server))
 
 
-class Runner:
+class CommandRunner:
     """The interface through which the shell interpreter hands over each command that it reaches.
 
     One subclass only collects the commands, to check that the script can be read. Another simulates
@@ -257,7 +267,7 @@ class SetNamespace(Command, kw_only=True):
         return Request()
 
 
-class UnreadLine(Command, kw_only=True):
+class UnreadableLine(Command, kw_only=True):
     """A line that turns out to be unreadable only during a simulation, and ends the script.
 
     That can happen if the line uses the output of `kubectl get`, which is not known earlier.
@@ -269,14 +279,14 @@ class UnreadLine(Command, kw_only=True):
         return Request(doubts=[Doubt(self.error.message)])
 
 
-class Get(Command, kw_only=True):
+class ReadObjects(Command, kw_only=True):
     """A command that only reads. `get` and `describe` fail for an object that does not exist."""
 
     takes_prefixes: bool = False
     """Whether a name also matches the objects whose names begin with it, as for `describe`."""
 
     def _send_tracked(
-        self, named: Named, kind: Kind, server: ScriptServer, request: Request
+        self, named: RequestedObject, kind: Kind, server: ScriptServer, request: Request
     ) -> None:
         prefix = kind.key(named.name, self._namespace(named, server))
         keys = server.snapshot.all(kind.type) if self.takes_prefixes else ()
@@ -307,7 +317,7 @@ class ChangingCommand(Command, kw_only=True):
     """A command that writes objects."""
 
     @property
-    def may_change(self) -> bool:
+    def may_change_cluster(self) -> bool:
         return True
 
 
@@ -323,42 +333,44 @@ class EditObjects(ChangingCommand, kw_only=True):
     """The keys that `kubectl label` or `kubectl annotate` writes or removes."""
 
     @property
-    def defers(self) -> bool:
+    def simulates_operator_resources(self) -> bool:
         return True
 
     def _send_tracked(
-        self, named: Named, kind: Kind, server: ScriptServer, request: Request
+        self, named: RequestedObject, kind: Kind, server: ScriptServer, request: Request
     ) -> None:
         if kind.custom and not server.snapshot.read(kind.type):
             raise _kind_not_read_error(kind, server)
         for item in self._find(named, kind, server):
-            request.found.append(item)
+            request.found_objects.append(item)
             name = ObjectName.of(item)
-            if server.leaves_out(name):
+            if server.fix_omits(name):
                 continue
             try:
                 document = self.edit(server.document(item), item, server)
                 document = server.corrected(name, document)
-                write = request.accepted(server.update(item, document, self.manager))
+                write = request.require_accepted(server.update(item, document, self.manager))
                 if write.changes_spec and self.verb != "rollout restart":
                     server.edited.add(name)
                 request.writes.append(write)
-                request.doubts.extend(WriteAccount(write, server.first).doubts())
+                request.doubts.extend(FieldTreatments(write, server.initial).doubts())
             except RefusedError as error:
                 request.refusals.append(error)
 
     def _send_untracked(
-        self, named: Named, role: KindRole, server: ScriptServer, request: Request
+        self, named: RequestedObject, role: KindRole, server: ScriptServer, request: Request
     ) -> None:
-        write = request.accepted(
-            unread_edit(self._with_namespace(named, server), self.verb, self.patch, self.keys)
+        write = request.require_accepted(
+            write_for_unread_object(
+                self._with_namespace(named, server), self.verb, self.patch, self.keys
+            )
         )
-        request.other_writes.append(write)
-        request.doubts.extend(WriteAccount(write, server.first).doubts())
+        request.untracked_writes.append(write)
+        request.doubts.extend(FieldTreatments(write, server.initial).doubts())
         # A patch may remove a key of a ConfigMap or Secret that pods need.
         if role is KindRole.REFERRED_TO and self.patch is not None:
             address = self._address(named, server)
-            before = server.snapshot.contents_of(*address) or Contents()
+            before = server.snapshot.contents_of(*address) or ConfigContents()
             if not before.exists:
                 raise RefusedError(f"no {ObjectName(*address)}", code="no-such-object")
             server.edited.add(ObjectName(*address))
@@ -386,13 +398,13 @@ class DeleteObjects(ChangingCommand, kw_only=True):
     orphans: bool = False
     """Whether the objects that a deleted object owns are kept, as with --cascade=orphan."""
     ignores_missing: bool = False
-    follows_apply: bool = False
+    is_pruning: bool = False
     """Whether the command prunes objects that the applied manifests no longer have."""
     timeout: Seconds = 0
     """How long the command waits at most; 0 for no limit."""
 
     def _send_tracked(
-        self, named: Named, kind: Kind, server: ScriptServer, request: Request
+        self, named: RequestedObject, kind: Kind, server: ScriptServer, request: Request
     ) -> None:
         try:
             items = self._find(named, kind, server)
@@ -400,43 +412,43 @@ class DeleteObjects(ChangingCommand, kw_only=True):
             if not self.ignores_missing:
                 raise
             return
-        request.found.extend(items)
+        request.found_objects.extend(items)
         for item in items:
-            if server.leaves_out(ObjectName.of(item)):
+            if server.fix_omits(ObjectName.of(item)):
                 continue
             try:
-                request.writes.append(server.delete(Named.of(item), orphans=self.orphans))
+                request.writes.append(server.delete(RequestedObject.of(item), orphans=self.orphans))
             except RefusedError as error:
                 request.refusals.append(error)
 
     def _send_untracked(
-        self, named: Named, role: KindRole, server: ScriptServer, request: Request
+        self, named: RequestedObject, role: KindRole, server: ScriptServer, request: Request
     ) -> None:
         kind = named.kind
         selection = self.selection
         address = self._address(named, server)
         kind_name, namespace, name = address
         needs_listing = (
-            selection.labels is not EVERYTHING or selection.fields or selection.everywhere
+            selection.labels is not EVERYTHING or selection.fields or selection.all_namespaces
         )
         if needs_listing and role is not KindRole.OTHER:
             raise UndecidedError(
                 f"no {kind.name} was read, so it is not known which it deletes", DoubtCode.NOT_READ
             )
-        request.deleted_unread.append(ObjectName(kind_name, namespace, name))
+        request.deleted_untracked_names.append(ObjectName(kind_name, namespace, name))
         if role is KindRole.REFERRED_TO:
             deleted = [address]
             # Without a name, as with --all, the objects that earlier commands have written go too.
             if not name:
                 written = server.snapshot.rewritten
                 deleted.extend(other for other in written if other[:2] == (kind_name, namespace))
-            request.rewritten.update(dict.fromkeys(deleted, Contents(exists=False)))
-            request.unread_deletions.append(Write(None, None, self._with_namespace(named, server)))
+            request.rewritten.update(dict.fromkeys(deleted, ConfigContents(exists=False)))
+            request.config_deletions.append(Write(None, None, self._with_namespace(named, server)))
         elif role is KindRole.DEFINES_KIND:
             # A CustomResourceDefinition is named PLURAL.GROUP, which also names its kind.
             request.deleted_owners.append(DeletedOwner(named.name))
             resources = named.name or "custom resources"
-            request.doubt(f"it deletes all {resources}, whose finalizers are not simulated")
+            request.add_doubt(f"it deletes all {resources}, whose finalizers are not simulated")
         elif not (role in (KindRole.ROUTES, KindRole.GIVES_RIGHTS) and self._removes_app):
             kind_with_group = (
                 kind.name if isinstance(kind, OtherKind) else f"{kind.kind}.{kind.groups[0]}"
@@ -444,10 +456,10 @@ class DeleteObjects(ChangingCommand, kw_only=True):
             if not self.orphans:
                 request.deleted_owners.append(DeletedOwner(kind_with_group, namespace, name))
             in_namespace = self._with_namespace(named, server)
-            known = server.known.of_unread(in_namespace.address)
+            known = server.known.document_of_untyped(in_namespace.object_name)
             document = known.document if known else dict(named.manifest or {})
             write = Write(None, None, in_namespace, document or None)
-            request.doubts.extend(deletion_doubts(write, server.first))
+            request.doubts.extend(deletion_doubts(write, server.initial))
 
     @property
     def _removes_app(self) -> bool:
@@ -455,7 +467,7 @@ class DeleteObjects(ChangingCommand, kw_only=True):
 
         The routes and RBAC objects of the application are then meant to go, and raise no doubt.
         """
-        return not self.follows_apply and any(
+        return not self.is_pruning and any(
             named.type in WORKLOADS for named in self.selection.named
         )
 
@@ -473,7 +485,7 @@ class DrainNodes(ChangingCommand, kw_only=True):
     options: DrainOptions
 
     def _send_tracked(
-        self, named: Named, kind: Kind, server: ScriptServer, request: Request
+        self, named: RequestedObject, kind: Kind, server: ScriptServer, request: Request
     ) -> None:
         if kind.type is not Node:
             raise RefusedError(f"a {kind.kind} is no node")
@@ -493,7 +505,7 @@ class WaitFor(Command, kw_only=True):
     """With 0, the condition is tested only once. With None, the command waits forever."""
 
     def _send_tracked(
-        self, named: Named, kind: Kind, server: ScriptServer, request: Request
+        self, named: RequestedObject, kind: Kind, server: ScriptServer, request: Request
     ) -> None:
         try:
             super()._send_tracked(named, kind, server, request)
@@ -503,14 +515,14 @@ class WaitFor(Command, kw_only=True):
                 raise
         if self.condition != "rollout":
             return
-        for item in request.found:
+        for item in request.found_objects:
             if isinstance(item, Rollable) and not item.replaces_pods:
                 raise RefusedError(
                     f"{ObjectName.of(item)} has the strategy OnDelete, and so no rollout status"
                 )
 
     def _send_untracked(
-        self, named: Named, role: KindRole, server: ScriptServer, request: Request
+        self, named: RequestedObject, role: KindRole, server: ScriptServer, request: Request
     ) -> None:
         raise UndecidedError(f"a wait for a {named.kind.name} is not simulated")
 
@@ -527,5 +539,5 @@ class Sleep(Command, kw_only=True):
 
 def _kind_not_read_error(kind: Kind, server: ScriptServer) -> UndecidedError:
     """Return the error for a kind that the input lacks, with advice on how to provide it."""
-    rows = saving_rows(server.snapshot, kind.name)
+    rows = how_to_save_rows(server.snapshot, kind.name)
     return UndecidedError(f"no {kind.plural} were read", DoubtCode.NOT_READ, rows)

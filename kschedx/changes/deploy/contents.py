@@ -1,8 +1,9 @@
 """Works out which keys a ConfigMap or a Secret has after a manifest or a patch is applied.
 
 A new pod does not start if a key that it refers to is gone. kschedx usually has not read the old
-object, so the result is partial: a `Contents` lists the keys that the change has written (True) or
-removed (False), and its `others` says whether the remaining keys stay. No value is kept.
+object, so the result is partial: a `ConfigContents` lists the keys that the change has written
+(True) or removed (False), and its `keeps_other_keys` says whether the remaining keys stay. No value
+is kept.
 """
 
 from collections.abc import Iterator
@@ -10,9 +11,9 @@ from typing import Any, Final
 
 from kschedx.base.record import replace
 from kschedx.model.api.core import Namespace
-from kschedx.model.snapshot.admission.requirements import DATA_FIELDS, binary_keys_in, keys_in
+from kschedx.model.snapshot.admission.requirements import DATA_FIELDS, binary_keys_in, data_keys_in
 from kschedx.model.snapshot.custom_resources import value_at
-from kschedx.model.snapshot.snapshot import Contents, Snapshot
+from kschedx.model.snapshot.snapshot import ConfigContents, Snapshot
 from kschedx.replay.apiserver.documents import metadata_of
 from kschedx.replay.apiserver.write import Write
 
@@ -27,7 +28,7 @@ _WORDS_OF_FILLING_CONTROLLERS: Final = (
 """The words in the key of an annotation or a label that asks a controller to add keys."""
 
 
-def contents_before(address: tuple[str, str, str], cluster: Snapshot) -> Contents | None:
+def contents_before(address: tuple[str, str, str], cluster: Snapshot) -> ConfigContents | None:
     """Return what is known of a ConfigMap or Secret before a write; None if nothing is.
 
     `address` is its kind, namespace and name. If the input shows that the object does not exist,
@@ -35,7 +36,11 @@ def contents_before(address: tuple[str, str, str], cluster: Snapshot) -> Content
     """
     if (rewritten := cluster.contents_of(*address)) is not None:
         return rewritten
-    return Contents(exists=False, is_new=True) if _is_known_to_be_absent(address, cluster) else None
+    return (
+        ConfigContents(exists=False, is_new=True)
+        if _is_known_to_be_absent(address, cluster)
+        else None
+    )
 
 
 def _is_known_to_be_absent(address: tuple[str, str, str], cluster: Snapshot) -> bool:
@@ -51,7 +56,9 @@ def _is_known_to_be_absent(address: tuple[str, str, str], cluster: Snapshot) -> 
     return as_read.complete and bool(namespaces) and namespace not in namespaces
 
 
-def contents_after(write: Write, before: Contents | None, *, replaces: bool) -> Contents:
+def contents_after(
+    write: Write, before: ConfigContents | None, *, replaces: bool
+) -> ConfigContents:
     """Return what is known of the keys of a ConfigMap or Secret after a manifest is written.
 
     `before` is the result of `contents_before`. `replaces` is True for `kubectl create` and
@@ -68,24 +75,26 @@ def contents_after(write: Write, before: Contents | None, *, replaces: bool) -> 
     if not moved_keys:
         return contents
     keys = {key: exists for key, exists in contents.keys.items() if key not in moved_keys}
-    return replace(contents, keys=keys, others=None)
+    return replace(contents, keys=keys, keeps_other_keys=None)
 
 
-def _with_written_keys(write: Write, before: Contents | None, *, replaces: bool) -> Contents:
+def _with_written_keys(
+    write: Write, before: ConfigContents | None, *, replaces: bool
+) -> ConfigContents:
     """Return the contents after a write, without regard to which keys are binary."""
-    if write.is_compared and not replaces:
+    if write.is_fully_compared and not replaces:
         # The old version is known. Each of its keys is gone, unless the new version has it too.
-        before = before or Contents()
-        old_keys = dict.fromkeys(keys_in(write.before), False)
-        new_keys = dict.fromkeys(keys_in(write.after), True)
+        before = before or ConfigContents()
+        old_keys = dict.fromkeys(data_keys_in(write.before), False)
+        new_keys = dict.fromkeys(data_keys_in(write.after), True)
         return replace(before, keys=before.keys | old_keys | new_keys)
     manifest = write.named and write.named.manifest
-    keys = dict.fromkeys(keys_in(manifest), True)
+    keys = dict.fromkeys(data_keys_in(manifest), True)
     # An apply to an existing object removes the keys of the last apply, which are not known.
     starts_empty = replaces or (before is not None and not before.exists)
     # The empty key stands for unknown keys, such as those of `--from-file=FOLDER`.
     has_no_other_keys = starts_empty and "" not in keys and not _may_be_filled_in(manifest)
-    return Contents(keys=keys, others=False if has_no_other_keys else None)
+    return ConfigContents(keys=keys, keeps_other_keys=False if has_no_other_keys else None)
 
 
 def _may_be_filled_in(manifest: Any) -> bool:
@@ -94,24 +103,24 @@ def _may_be_filled_in(manifest: Any) -> bool:
     That is assumed if the manifest has no keys at all, or has an annotation or label that asks for
     more.
     """
-    if not keys_in(manifest):
+    if not data_keys_in(manifest):
         return True
     metadata = metadata_of(manifest).metadata
     metadata_keys = (*metadata.annotations, *metadata.labels)
     return any(word in key for key in metadata_keys for word in _WORDS_OF_FILLING_CONTROLLERS)
 
 
-def contents_after_patch(patch: Any, before: Contents) -> Contents:
+def contents_after_patch(patch: Any, before: ConfigContents) -> ConfigContents:
     """Return the contents after a strategic merge patch, a merge patch or a JSON patch."""
     keys = dict(before.keys)
-    others = before.others
+    others = before.keeps_other_keys
     for key, value in _written_keys(patch):
         if key:
             keys[key] = value is not None
         else:  # the patch replaces or removes a whole map, such as `data`
             keys = dict.fromkeys(value if isinstance(value, dict) else (), True)
             others = False
-    return Contents(keys=keys, others=others, is_new=before.is_new)
+    return ConfigContents(keys=keys, keeps_other_keys=others, is_new=before.is_new)
 
 
 def _written_keys(patch: Any) -> Iterator[tuple[str, Any]]:

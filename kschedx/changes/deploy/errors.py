@@ -42,7 +42,7 @@ class UndecidedError(Exception):
         self.doubt = Doubt(message, rows=rows, code=code)
 
 
-def in_line(error: KschedxError, line: int) -> KschedxError:
+def with_line_number(error: KschedxError, line: int) -> KschedxError:
     """Return the error with the number of the script's line at its start."""
     message = f"line {line}: {error.message}"
     return KschedxError(error.code, message, hint=error.hint, exit_code=error.exit_code)

@@ -20,9 +20,9 @@ from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.ecosystem.custom_resources import ResourcePurpose, makes_pods, purpose_of
 from kschedx.model.snapshot.custom_resources import mappings_in_list, value_at
 from kschedx.model.snapshot.files.other_resources import OtherResource, ReplicaRange
-from kschedx.model.snapshot.kinds import BY_TYPE, OPERATED, POD_OWNERS, WORKLOADS, Kind
+from kschedx.model.snapshot.kinds import BY_TYPE, OPERATOR_KINDS, POD_OWNERS, WORKLOADS, Kind
 from kschedx.model.snapshot.snapshot import Snapshot, Source
-from kschedx.replay.apiserver.named import Named, OtherKind
+from kschedx.replay.apiserver.named import OtherKind, RequestedObject
 from kschedx.replay.apiserver.write import Write
 
 
@@ -105,11 +105,11 @@ def role_of(kind: Kind | OtherKind, name: str) -> KindRole:
         return KindRole.OTHER if role is KindRole.SIMULATED else role
     if kind.type in WORKLOADS:
         return KindRole.SIMULATED
-    if kind in OPERATED or kind.source is VOLCANO_JOB:
+    if kind in OPERATOR_KINDS or kind.source is VOLCANO_JOB:
         return KindRole.DEFERRED
-    # `only` names the few objects of a kind that kschedx reads, such as the ConfigMap with a
+    # `only_names` names the few objects of a kind that kschedx reads, such as the ConfigMap with a
     # scheduler's settings.
-    if kind.custom or name in kind.only:
+    if kind.custom or name in kind.only_names:
         return KindRole.MAY_CHANGE_PODS
     return _ROLE_BY_KIND.get(kind.name) or _ROLE_BY_GROUP.get(
         kind.groups[0], KindRole.MAY_CHANGE_PODS
@@ -122,13 +122,13 @@ def role_of_write(write: Write, cluster: Snapshot) -> KindRole:
     The fields can show that an object is harmless although its kind may change pods. An example is
     a webhook that only sees Ingresses.
     """
-    named = write.named or Named.of(write.item)
+    named = write.named or RequestedObject.of(write.item)
     role = role_of(named.kind, named.name)
     document = write.after or write.before
     if role is not KindRole.MAY_CHANGE_PODS or document is None:
         return role
     if named.group == "admissionregistration.k8s.io":
-        return role if may_admit_pods(document) else KindRole.OTHER
+        return role if may_intercept_pod_requests(document) else KindRole.OTHER
     if not (isinstance(named.kind, OtherKind) and named.kind.is_custom):
         return role
 
@@ -139,21 +139,21 @@ def role_of_write(write: Write, cluster: Snapshot) -> KindRole:
         return KindRole.OTHER if _is_in_force(limits, cluster) else role
     has_known_purpose = purpose_of(named.group, kind) is not None
     seems_to_make_pods = makes_pods(named.group, kind, document.get("spec"))
-    if has_known_purpose or seems_to_make_pods or owns_pods(named, cluster):
+    if has_known_purpose or seems_to_make_pods or kind_owns_pods(named, cluster):
         return role
     return KindRole.OTHER
 
 
-def may_admit_pods(document: Value) -> bool:
+def may_intercept_pod_requests(document: Value) -> bool:
     """Return whether an admission webhook or policy may see a request that pods depend on.
 
     `document` is a webhook configuration, an admission policy, or the binding of a policy.
     """
-    resources = admitted_resources(document)
+    resources = intercepted_resources(document)
     return resources is None or bool(resources & _RESOURCES_THAT_PODS_NEED)
 
 
-def admitted_resources(configuration: Value) -> set[str] | None:
+def intercepted_resources(configuration: Value) -> set[str] | None:
     """Return the resources, such as "pods", in the rules of a webhook configuration or a policy.
 
     Return None if the document names no resource, so that it may apply to any.
@@ -176,7 +176,7 @@ def admitted_resources(configuration: Value) -> set[str] | None:
     return resources
 
 
-def owns_pods(named: Named, cluster: Snapshot) -> bool:
+def kind_owns_pods(named: RequestedObject, cluster: Snapshot) -> bool:
     """Return whether any object with the custom kind of `named` owns a pod or a workload."""
     group_and_kind = named.group, named.kind.name.partition(".")[0].lower()
     return group_and_kind in _owner_kinds(cluster.objects)

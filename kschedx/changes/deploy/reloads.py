@@ -8,7 +8,7 @@ to be simulated as a part of the change.
 from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.cluster.missing_facts import unseen_pods
+from kschedx.model.cluster.missing_facts import describe_unseen_pods
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem import reloader
 from kschedx.model.snapshot.admission.requirements import (
@@ -31,13 +31,13 @@ def changes_data(write: Write) -> bool | None:
     """
     if write.name.kind not in CONFIG_KINDS or write.refusals or write.is_deletion:
         return False
-    if write.after is not None and not write.is_compared:
+    if write.after is not None and not write.is_fully_compared:
         return None
     is_new = write.after is not None and write.before is None
     return not is_new and any(change.path[0] in DATA_FIELDS for change in write.changes)
 
 
-def reloaded_by(write: Write, cluster: Snapshot) -> list[Rollable]:
+def workloads_reloaded_by(write: Write, cluster: Snapshot) -> list[Rollable]:
     """Return the workloads that Reloader restarts if the written ConfigMap or Secret changes.
 
     The list is empty if the input shows that the cluster does not run Reloader.
@@ -95,10 +95,10 @@ def _may_run_reloader(cluster: Snapshot) -> bool:
     if (
         cluster.assumed_nodes  # the cluster is invented, as for `check --no-cluster`
         or cluster.redacted  # its images have pseudonyms
-        or unseen_pods(cluster)
+        or describe_unseen_pods(cluster)
         or (is_of_one_namespace and not cluster.complete)
     ):
         return True
     ready_pods = (pod for pod in cluster.all(Pod).values() if pod.ready)
     images = {container.image for pod in ready_pods for container in pod.spec.containers}
-    return any(reloader.is_image(split_image(image)[0]) for image in images)
+    return any(reloader.is_reloader_image(split_image(image)[0]) for image in images)

@@ -13,7 +13,7 @@ from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.references import ObjectName
-from kschedx.model.snapshot.snapshot import Contents
+from kschedx.model.snapshot.snapshot import ConfigContents
 from kschedx.replay.apiserver.errors import RefusedError
 from kschedx.replay.apiserver.write import Write
 
@@ -56,32 +56,32 @@ class RefusedWriteError(RefusedError):
 class Request(Record):
     """The objects, writes and failures of one command. The command appends to the lists."""
 
-    found: list[Object] = field(default_factory=list)
+    found_objects: list[Object] = field(default_factory=list)
     """The existing objects that the command names or selects."""
     writes: list[Write] = field(default_factory=list)
     """The accepted writes and deletions of objects that the simulation tracks."""
-    other_writes: list[Write] = field(default_factory=list)
+    untracked_writes: list[Write] = field(default_factory=list)
     """The accepted writes of objects that the simulation does not track."""
-    unread_deletions: list[Write] = field(default_factory=list)
+    config_deletions: list[Write] = field(default_factory=list)
     """The deletions of untracked objects that pods refer to, such as ConfigMaps and Secrets."""
-    deleted_unread: list[ObjectName] = field(default_factory=list)
+    deleted_untracked_names: list[ObjectName] = field(default_factory=list)
     """The names of all deleted untracked objects. An empty name stands for all of a kind."""
-    refused: list[Write] = field(default_factory=list)
+    refused_writes: list[Write] = field(default_factory=list)
     """The writes that the server has refused."""
-    rewritten: dict[tuple[str, str, str], Contents] = field(default_factory=dict)
+    rewritten: dict[tuple[str, str, str], ConfigContents] = field(default_factory=dict)
     """What the command leaves of ConfigMaps and Secrets, by kind, namespace and name."""
     deleted_owners: list[DeletedOwner] = field(default_factory=list)
     """The deleted untracked objects that may own pods or workloads."""
     refusals: list[KschedxError] = field(default_factory=list)
     """The errors that kubectl would print. After each, it goes on with the other objects."""
-    not_in_input: list[KschedxError] = field(default_factory=list)
+    not_in_input_errors: list[KschedxError] = field(default_factory=list)
     """The "not found" errors for objects that may exist, because the input lacks their kind.
 
     They are reported as errors only if nothing else is left to simulate.
     """
     interruption: str = ""
     """Why a command that only reads fails or never ends. That matters only to later commands."""
-    may_interrupt: bool = False
+    is_interruption_uncertain: bool = False
     """Whether the `interruption` is only possible, and not certain."""
     never_ends: bool = False
     """Whether the command blocks the script forever, as `kubectl get --watch` does."""
@@ -92,7 +92,7 @@ class Request(Record):
     services_without_pods: list[str] = field(default_factory=list)
     """The keys of the Services that select no Ready pod at the moment of their write."""
 
-    def doubt(self, message: str, code: DoubtCode = DoubtCode.NOT_SIMULATED) -> None:
+    def add_doubt(self, message: str, code: DoubtCode = DoubtCode.NOT_SIMULATED) -> None:
         """Note something that is not simulated, and that may change how the script ends."""
         self.doubts.append(Doubt(message, code=code))
 
@@ -104,22 +104,22 @@ class Request(Record):
     @property
     def changes(self) -> list[Write]:
         """The tracked writes that change something which scheduling or a deploy tool reads."""
-        return [write for write in self.writes if write.matters]
+        return [write for write in self.writes if write.has_relevant_change]
 
     @property
-    def sent(self) -> list[Write]:
+    def sent_writes(self) -> list[Write]:
         """All that the server was asked to write or delete."""
-        return [*self.writes, *self.other_writes, *self.unread_deletions, *self.refused]
+        return [*self.writes, *self.untracked_writes, *self.config_deletions, *self.refused_writes]
 
-    def accepted(self, write: Write) -> Write:
+    def require_accepted(self, write: Write) -> Write:
         """Return `write` if the server has accepted it.
 
-        Otherwise add it to `refused`, and raise RefusedWriteError for its first refusal.
+        Otherwise add it to `refused_writes`, and raise RefusedWriteError for its first refusal.
         """
         refusals = write.refusals
         if not refusals:
             return write
-        self.refused.append(write)
+        self.refused_writes.append(write)
         refusal = refusals[0]
         hint = refusal.remedy.action if refusal.remedy else None
         if refusal.needs_recreation and isinstance(write.old, Workload):

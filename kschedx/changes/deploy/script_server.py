@@ -15,7 +15,7 @@ from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.required_objects import required_by_ready_pods
 from kschedx.model.snapshot.admission.requirements import RequiredObject
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.corrections import FieldCorrection, corrected
+from kschedx.replay.apiserver.corrections import FieldCorrection, apply_field_corrections
 from kschedx.replay.apiserver.server import Server
 
 
@@ -45,20 +45,20 @@ class ScriptServer(Server):
 
     def corrected(self, name: ObjectName, document: Any) -> Any:
         """Return the manifest of the object `name`, with the changes of the tested fix."""
-        return corrected(document, name, self.corrections)
+        return apply_field_corrections(document, name, self.corrections)
 
-    def leaves_out(self, name: ObjectName) -> bool:
+    def fix_omits(self, name: ObjectName) -> bool:
         """Return whether the tested fix omits the request for an object altogether."""
         return any(
             correction.name == name and not correction.path for correction in self.corrections
         )
 
-    def has_read(self, kind: type[Object]) -> bool:
+    def input_has_any(self, kind: type[Object]) -> bool:
         """Return whether the input has any object of a kind.
 
         For a kind that every cluster has, such as ServiceAccount, this shows whether it was read.
         """
-        return bool(self.first.all(kind))
+        return bool(self.initial.all(kind))
 
     def may_have_written(self, name: ObjectName) -> bool:
         """Return whether the script may have changed an object, or its namespace, so far."""
@@ -74,9 +74,9 @@ class ScriptServer(Server):
         """
         if (contents := self.snapshot.contents_of(kind, namespace, name)) is not None:
             return contents.exists
-        if self.known.of_unread(ObjectName(kind, namespace, name)) is not None:
+        if self.known.document_of_untyped(ObjectName(kind, namespace, name)) is not None:
             return True
-        initial_cluster = self.first
+        initial_cluster = self.initial
         if kind == "ConfigMap" and f"{namespace}/{name}" in initial_cluster.other_config_maps:
             return True
         return RequiredObject(kind, name) in required_by_ready_pods(initial_cluster, namespace)

@@ -1,8 +1,8 @@
 """`Selection`: the objects that a kubectl command names, and how to find them in a cluster.
 
 kubectl takes objects in many forms: `deploy/web`, `deploy web api`, `pods -l app=web`, or manifests
-with -f. This module parses them all into a list of `Named`, each a kind with or without a name, and
-the selectors that apply to those without a name.
+with -f. This module parses them all into a list of `RequestedObject`, each a kind with or without a
+name, and the selectors that apply to those without a name.
 
 Upstream: cli-runtime pkg/resource/builder.go (v0.35.4).
 """
@@ -15,7 +15,7 @@ from kschedx.base.record import Record
 from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.base.words import kind_spellings
 from kschedx.changes.deploy.errors import NoObjectError, UnreadableError
-from kschedx.changes.deploy.kubectl.flags import KubectlCall, shown
+from kschedx.changes.deploy.kubectl.flags import KubectlCall, safe_to_show
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object
 from kschedx.model.api.selectors import EVERYTHING, Selector, parse_selector_text
@@ -26,7 +26,7 @@ from kschedx.model.snapshot.kinds import ALL, Kind, find_kind
 from kschedx.model.snapshot.other_objects import is_custom
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.errors import RefusedError
-from kschedx.replay.apiserver.named import Named, OtherKind, kind_in
+from kschedx.replay.apiserver.named import OtherKind, RequestedObject, kind_of_manifest
 
 _SHORT_NAMES: Final = {
     "crd": "CustomResourceDefinition",
@@ -45,20 +45,22 @@ _CATEGORIES: Final = {"all": "po rc svc ds deploy rs sts hpa cj jobs"}
 class Selection(Record):
     """The objects that one command names or selects."""
 
-    named: tuple[Named, ...]
+    named: tuple[RequestedObject, ...]
     namespace: str
     """The value of --namespace; empty for that of the context."""
     labels: Selector = EVERYTHING
     fields: tuple[tuple[str, bool, str], ...] = ()
     """For each part of --field-selector: the path, whether it must be equal, and the value."""
-    everywhere: bool = False
+    all_namespaces: bool = False
     """Whether the command has --all-namespaces."""
 
-    def namespace_of(self, named: Named, default: str) -> str:
+    def namespace_of(self, named: RequestedObject, default: str) -> str:
         """Return the namespace of the manifest, or else that of --namespace, or else `default`."""
         return named.namespace or self.namespace or default
 
-    def find(self, named: Named, kind: Kind, snapshot: Snapshot, default: str) -> list[Object]:
+    def find(
+        self, named: RequestedObject, kind: Kind, snapshot: Snapshot, default: str
+    ) -> list[Object]:
         """Return the stored objects for one entry of `self.named`: one by name, or all that match.
 
         `default` is the namespace of the context. Raises RefusedError if a name does not exist.
@@ -69,7 +71,7 @@ class Selection(Record):
             if (item := stored.get(kind.key(named.name, namespace))) is None:
                 raise _not_found_error(kind, named.name, namespace, snapshot)
             return [item]
-        if kind.namespaced and not self.everywhere:
+        if kind.namespaced and not self.all_namespaces:
             stored = snapshot.in_namespace(kind.type, namespace)
         return [stored[key] for key in sorted(stored) if self._matches(stored[key])]
 
@@ -83,8 +85,12 @@ class Selection(Record):
         return True
 
 
-def selection_of(
-    call: KubectlCall, words: Sequence[str], manifests: Sequence[Named], *, needs_all: bool = True
+def parse_selection(
+    call: KubectlCall,
+    words: Sequence[str],
+    manifests: Sequence[RequestedObject],
+    *,
+    needs_all: bool = True,
 ) -> Selection:
     """Return what the arguments `words`, the manifests and the flags of a command select.
 
@@ -112,14 +118,14 @@ def selection_of(
     return Selection(objects, namespace, labels, fields, in_all_namespaces)
 
 
-def _parse_objects(words: Sequence[str]) -> Iterator[Named]:
+def _parse_objects(words: Sequence[str]) -> Iterator[RequestedObject]:
     """Yield the objects in arguments such as "deploy/a sts/b", "deploy a b" or "deploy,sts"."""
     if any("/" in word for word in words):
         for word in words:
             kind, _, name = word.partition("/")
             if not name or "/" in name:
                 raise NoObjectError("write each object as KIND/NAME, and its namespace after -n")
-            yield Named(kind_named(kind), name)
+            yield RequestedObject(kind_named(kind), name)
         return
     if not all(words):
         raise NoObjectError("a name is empty")
@@ -128,7 +134,7 @@ def _parse_objects(words: Sequence[str]) -> Iterator[Named]:
         kinds = _CATEGORIES[word].split() if word in _CATEGORIES else [word]
         for kind in kinds:
             for name in names:
-                yield Named(kind_named(kind), name)
+                yield RequestedObject(kind_named(kind), name)
 
 
 def _parse_field_selector(text: str) -> Iterator[tuple[str, bool, str]]:
@@ -173,15 +179,15 @@ def kind_named(word: str) -> Kind | OtherKind:
     spellings = [spelling for known in ALL for spelling in (known.plural, *known.short)]
     similar = closest_names(name, spellings, 1)
     hint = did_you_mean(similar) or "write a custom kind with its group, as in kafkas.strimzi.io"
-    raise UnreadableError(f"{shown(word)} is not a kind that kschedx knows", hint)
+    raise UnreadableError(f"{safe_to_show(word)} is not a kind that kschedx knows", hint)
 
 
-def named_in(value: Any) -> Iterator[Named]:
+def objects_in_document(value: Any) -> Iterator[RequestedObject]:
     """Yield the object in one YAML document, or each item of a List. Raises UnreadableError."""
     if isinstance(value, dict) and str(value.get("kind")).endswith("List") and "items" in value:
         if isinstance(value["items"], list):
             for item in value["items"]:
-                yield from named_in(item)
+                yield from objects_in_document(item)
         return
     paths = ("apiVersion", "kind", "metadata.name")
     version, kind, name = (value_at(value, path) for path in paths)
@@ -191,7 +197,7 @@ def named_in(value: Any) -> Iterator[Named]:
     texts = version, kind, name, namespace
     if not (version and kind and name and all(isinstance(text, str) for text in texts)):
         raise UnreadableError(f"a manifest needs {', '.join(paths)} as texts")
-    yield Named(kind_in(version, kind), name, namespace, value)
+    yield RequestedObject(kind_of_manifest(version, kind), name, namespace, value)
 
 
 def _not_found_error(kind: Kind, name: str, namespace: str, snapshot: Snapshot) -> RefusedError:

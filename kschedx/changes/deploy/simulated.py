@@ -34,13 +34,13 @@ from kschedx.model.cluster.clock import Timing
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.named import Named
+from kschedx.replay.apiserver.named import RequestedObject
 from kschedx.replay.apiserver.write import Write
 from kschedx.replay.simulate.change import Apply, Change, Settle, Step
 from kschedx.replay.simulate.conditions import Conditions
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.effect import Effect
-from kschedx.replay.simulate.new_pod_doubts import doubt_new_pods
+from kschedx.replay.simulate.new_pod_doubts import mark_uncertain_new_pods
 from kschedx.replay.simulate.orders import Choices
 from kschedx.replay.simulate.other_pods import set_aside_undecided
 from kschedx.replay.simulate.rollout import Rollout, SimulatedRollout
@@ -95,7 +95,7 @@ class ScriptRun(Scenario):
         timing = self.conditions.timing.less_favourable
         return replace(self, conditions=replace(self.conditions, timing=timing))
 
-    def followed_by(self, items: Sequence[Object]) -> Self:
+    def followed_by_store(self, items: Sequence[Object]) -> Self:
         """Return the script with one more command, which stores these objects."""
         store = StoreObjects(line=self.step.script.commands[-1].line, verb="apply", items=items)
         return self.with_step(afterwards=(*self.step.afterwards, store))
@@ -103,7 +103,7 @@ class ScriptRun(Scenario):
     def followed_by_deletion(self, pod: Pod) -> Self:
         """Return the script with commands that delete a pod, once everything has settled."""
         line = self.step.script.commands[-1].line
-        selection = Selection((Named.of(pod),), "")
+        selection = Selection((RequestedObject.of(pod),), "")
         wait = Sleep(line=line, verb="sleep", seconds=_SETTLING_SECONDS)
         deletion = DeleteObjects(line=line, verb="delete", selection=selection, waits=False)
         return self.with_step(afterwards=(*self.step.afterwards, wait, deletion))
@@ -115,7 +115,7 @@ class ScriptRun(Scenario):
         result = run(self.control_plane, self.snapshot, change, choices)
         simulated = SimulatedScript(self, result)
         world = result.world
-        if not any(end.changes or end.is_stuck for end in simulated.ends):
+        if not any(end.has_changed_cluster or end.is_stuck for end in simulated.ends):
             # The script changes nothing, so what is unknown about the cluster does not affect it.
             world.not_checked.clear()
             return simulated
@@ -123,12 +123,14 @@ class ScriptRun(Scenario):
         affected = (effect.owner for effect in result.effects if effect.owner in with_started_pods)
         # Real pods may fare worse than simulated ones. That does not matter for a workload that is
         # stuck anyway.
-        doubt_new_pods(world, (owner for owner in affected if owner not in simulated.unfinished))
+        mark_uncertain_new_pods(
+            world, (owner for owner in affected if owner not in simulated.unfinished)
+        )
         set_aside_undecided(world)
         return simulated
 
     def whole(self, part: Simulated) -> SimulatedScript:
-        """Return the simulation of all commands, given one that `until` may have cut short."""
+        """Return the whole simulation, given one that `cut_short_after` may have cut short."""
         simulated = SimulatedScript(self, part.result)
         was_cut_short = self.step.ends_with and self.step.ends_with(simulated.ends[-1])
         full_script = self.with_step(ends_with=None)
@@ -149,7 +151,7 @@ class SimulatedScript(Record, dict=True):
 
     @cached_property
     def _script_end(self) -> ScriptEnd:
-        return next(end for end in self.result.ends if isinstance(end, ScriptEnd))
+        return next(end for end in self.result.step_results if isinstance(end, ScriptEnd))
 
     @property
     def commands(self) -> Sequence[Command]:
@@ -162,7 +164,7 @@ class SimulatedScript(Record, dict=True):
         return self._script_end.ends
 
     @property
-    def has_lines(self) -> bool:
+    def has_several_lines(self) -> bool:
         """Whether the script's commands are on several lines."""
         return self.commands[0].line != self.commands[-1].line
 
@@ -193,7 +195,7 @@ class SimulatedScript(Record, dict=True):
 
     @cached_property
     def effects(self) -> tuple[Effect, ...]:
-        if not any(end.changes for end in self.ends):
+        if not any(end.has_changed_cluster for end in self.ends):
             return ()
         drain = self.as_drain()
         return drain.effects if drain else self.result.effects
@@ -221,11 +223,11 @@ class SimulatedScript(Record, dict=True):
         return self.world.settled and not is_stuck
 
     @property
-    def has_unknown_help(self) -> bool:
+    def may_be_unblocked(self) -> bool:
         """Whether a command whose effect is not simulated may let a stuck command complete."""
-        return any(end.request.is_undecided and end.awaited is None for end in self.ends)
+        return any(end.request.is_undecided and end.awaited_in_vain is None for end in self.ends)
 
-    def until(self, is_last: Callable[[CommandEnd], bool]) -> SimulatedScript:
+    def cut_short_after(self, is_last: Callable[[CommandEnd], bool]) -> SimulatedScript:
         """Return this simulation, cut short after the first command for which `is_last` is true.
 
         If commands follow that one, the script is simulated again, in the same order of events.
@@ -244,7 +246,7 @@ class SimulatedScript(Record, dict=True):
         """
         rollouts = {}
         for owner in self.subjects:
-            run_so_far = self.until(partial(_waits_in_vain, owner))
+            run_so_far = self.cut_short_after(partial(_waits_in_vain, owner))
             if rollout := run_so_far._as_rollout(owner):
                 rollouts[owner] = rollout
         return rollouts
@@ -252,7 +254,7 @@ class SimulatedScript(Record, dict=True):
     @cached_property
     def drain(self) -> SimulatedMaintenance | None:
         """The script's drains, merged into one, up to the first stuck one; None without any."""
-        return self.until(attrgetter("is_stuck_drain")).as_drain()
+        return self.cut_short_after(attrgetter("is_stuck_drain")).as_drain()
 
     def _as_rollout(self, owner: Owner) -> SimulatedRollout | None:
         """Return this run as the rollout of one workload.
@@ -294,7 +296,7 @@ class SimulatedScript(Record, dict=True):
             timing=script.conditions.timing,
             recovery=script.conditions.recovery,
             script=script,
-            written=last_plan.options,
+            stated_options=last_plan.options,
         )
         return SimulatedMaintenance(
             maintenance,
@@ -309,7 +311,7 @@ class SimulatedScript(Record, dict=True):
 
 def _waits_in_vain(owner: Owner, end: CommandEnd) -> bool:
     """Return whether a command has waited for the workload `owner` without success."""
-    return end.awaited is not None and Owner.of(end.awaited) == owner
+    return end.awaited_in_vain is not None and Owner.of(end.awaited_in_vain) == owner
 
 
 class RolloutInScript(Rollout, kw_only=True):
@@ -330,7 +332,7 @@ class RolloutInScript(Rollout, kw_only=True):
 
     def changes_other_objects(self, result: Result) -> bool:
         for end in SimulatedScript(self.script, result).ends:
-            for write in end.request.sent:
+            for write in end.request.sent_writes:
                 if write.name != ObjectName(*self.owner) and not write.is_unchanged:
                     return True
         return False
@@ -351,11 +353,11 @@ class DrainInScript(Maintenance, kw_only=True):
     """All drains of a script, as one. Simulating it runs the whole script."""
 
     script: ScriptRun
-    written: DrainOptions
+    stated_options: DrainOptions
     """The kubectl options as the script states them.
 
     A fix may give this drain other `options`. They replace those of each command that has
-    `written`.
+    `stated_options`.
     """
 
     @property
@@ -374,16 +376,16 @@ class DrainInScript(Maintenance, kw_only=True):
         """Return the plan of one drain command, with the settings of this merged drain."""
         if earlier_amendment := self.script.step.amend_drain:
             plan = earlier_amendment(plan)
-        if plan.options == self.written:
+        if plan.options == self.stated_options:
             plan = replace(plan, options=self.options)
         # An order of the nodes, or a way to replace them, only fits a command that drains them all.
         if set(plan.nodes) == set(self.nodes):
             plan = replace(plan, nodes=self.nodes, replacement=plan.replacement or self.replacement)
         # The preparations, such as scaling a workload up, come before the drain of the first node.
         if self.nodes[0] in plan.nodes:
-            preparations = *plan.first, *self.first
+            preparations = *plan.applied_first, *self.applied_first
             plan = replace(
-                plan, first=preparations, after_taint_evictions=self.after_taint_evictions
+                plan, applied_first=preparations, after_taint_evictions=self.after_taint_evictions
             )
         return plan
 

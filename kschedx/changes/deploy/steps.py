@@ -15,20 +15,20 @@ from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, field, replace
 from kschedx.changes.deploy.commands import (
     Command,
+    CommandRunner,
     DeleteObjects,
     DrainNodes,
-    Progress,
-    Runner,
+    ScriptProgress,
     Sleep,
-    UnreadLine,
+    UnreadableLine,
     WaitFor,
 )
 from kschedx.changes.deploy.kind_roles import is_deferred
 from kschedx.changes.deploy.kubectl.reader import Script
 from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.script_server import ScriptServer
-from kschedx.changes.deploy.waits import awaited_state
-from kschedx.changes.deploy.writes import Writer
+from kschedx.changes.deploy.waits import make_wait_test
+from kschedx.changes.deploy.writes import SimulationWriter
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.changes.scenarios.drain.maintenance import Drain, DrainEnd, Maintenance
 from kschedx.model.api.core import Namespace
@@ -63,7 +63,7 @@ class CommandEnd(Record):
     request: Request
     subjects: tuple[Owner, ...] = ()
     """The workloads that the command changes on purpose."""
-    awaited: Object | None = None
+    awaited_in_vain: Object | None = None
     """The object for which the command waits in vain; None if no wait is stuck."""
     drain: tuple[Maintenance, DrainEnd] | None = None
     """The plan and the result of the drain; None if the command drains no node."""
@@ -71,7 +71,7 @@ class CommandEnd(Record):
     """Whether a stuck command fails after a timeout. Otherwise the script never goes on."""
     overrun: tuple[Seconds, Seconds] | None = None
     """For a wait that succeeds only after its timeout, the time it takes and that timeout."""
-    whole: Command | None = None
+    whole_command: Command | None = None
     """The command of the script of which `command` is a part. Usually the two are the same."""
 
     @property
@@ -82,7 +82,7 @@ class CommandEnd(Record):
     @property
     def writes(self) -> list[Write]:
         """The command's writes, also to objects that the simulation does not track."""
-        return [*self.request.writes, *self.request.other_writes]
+        return [*self.request.writes, *self.request.untracked_writes]
 
     @property
     def is_stuck_drain(self) -> bool:
@@ -93,14 +93,14 @@ class CommandEnd(Record):
 
     @property
     def is_stuck(self) -> bool:
-        return self.is_stuck_drain or self.awaited is not None
+        return self.is_stuck_drain or self.awaited_in_vain is not None
 
     @property
     def fails(self) -> bool:
         return self.is_stuck or self.refusal is not None or bool(self.request.interruption)
 
     @property
-    def changes(self) -> bool:
+    def has_changed_cluster(self) -> bool:
         """Whether the command has changed anything that pods depend on."""
         may_remove_config = any(
             contents.may_lack_any for contents in self.request.rewritten.values()
@@ -158,21 +158,23 @@ class RunScript(Step):
         match command:
             case Sleep():
                 Wait(command.seconds).perform(simulation)
-            case DrainNodes() if request.found and not end.refusal:
-                names = [node.name for node in request.found]
+            case DrainNodes() if request.found_objects and not end.refusal:
+                names = [node.name for node in request.found_objects]
                 return self._drain(end, names, command.options, simulation)
             case DeleteObjects():
                 return self._finish_deletion(end, command, writer)
             case WaitFor() if not end.refusal:
                 return self._wait(
-                    end, request.found, command.condition, command.timeout, simulation
+                    end, request.found_objects, command.condition, command.timeout, simulation
                 )
         return end
 
-    def _write(self, command: Command, request: Request, simulation: Simulation) -> Writer:
+    def _write(
+        self, command: Command, request: Request, simulation: Simulation
+    ) -> SimulationWriter:
         """Make a command's changes in the simulation. The result lists what they affect."""
         grace_seconds = command.grace_seconds if isinstance(command, DeleteObjects) else None
-        writer = Writer(simulation, request, grace_seconds, self.amend)
+        writer = SimulationWriter(simulation, request, grace_seconds, self.amend)
         changes = request.changes
         # kubectl deletes pods one by one, so the first may be replaced before the last is deleted.
         # Both orders of events are possible, and `choose` picks one for this simulation.
@@ -185,12 +187,12 @@ class RunScript(Step):
                 request.refusals.append(error)
             if reacts_between_writes:
                 _let_controllers_react(simulation)
-        writer.write_unread()
+        writer.apply_untracked_writes()
         _let_controllers_react(simulation)
         return writer
 
     def _finish_deletion(
-        self, end: CommandEnd, command: DeleteObjects, writer: Writer
+        self, end: CommandEnd, command: DeleteObjects, writer: SimulationWriter
     ) -> CommandEnd:
         """Wait until the deleted objects are gone, if the command does so."""
         simulation = writer.simulation
@@ -209,7 +211,7 @@ class RunScript(Step):
         ]
         # By default, kubectl does not wait for the pods of a deleted workload.
         if command.in_foreground or any(isinstance(item, Pod | Namespace) for item in deleted):
-            awaited += (live.pod for live in writer.leaving)
+            awaited += (live.pod for live in writer.leaving_pods)
         return self._wait(end, awaited, "delete", command.timeout or None, simulation)
 
     def _drain(
@@ -219,7 +221,7 @@ class RunScript(Step):
         world = simulation.world
         nodes = tuple(dict.fromkeys(names))
         if new_nodes := [name for name in nodes if name not in world.initial.cluster.nodes]:
-            end.request.doubt(f"the drain of the new node {new_nodes[0]} is not simulated")
+            end.request.add_doubt(f"the drain of the new node {new_nodes[0]} is not simulated")
             return end
         plan = Maintenance(self.plane, world.initial.snapshot, nodes, options, timing=world.timing)
         if self.amend_drain:
@@ -245,9 +247,9 @@ class RunScript(Step):
         start = world.now
         request = end.request
         for item in items:
-            is_met = awaited_state(item, condition, simulation, self.plane)
+            is_met = make_wait_test(item, condition, simulation, self.plane)
             if is_met is None:
-                request.doubt(f"a wait for {ObjectName.of(item)} is not simulated")
+                request.add_doubt(f"a wait for {ObjectName.of(item)} is not simulated")
                 continue
             if timeout == 0 and not is_met(world):
                 request.refusals.append(
@@ -259,14 +261,14 @@ class RunScript(Step):
                 # The wait is stuck. The next command, if any, starts when the time is up.
                 limit = timeout or _progress_deadline(item, condition)
                 Wait(max(start + limit - world.now, 0)).perform(simulation)
-                return replace(end, awaited=item, gives_up=bool(limit))
+                return replace(end, awaited_in_vain=item, gives_up=bool(limit))
         # The times that pods take are only assumed, so a late success does not fail the command.
         if timeout and world.now - start > timeout:
             return replace(end, overrun=(world.now - start, timeout))
         return end
 
 
-class _SimulatingRunner(Runner):
+class _SimulatingRunner(CommandRunner):
     """Carries out the commands of a script in one simulation."""
 
     def __init__(self, step: RunScript, simulation: Simulation) -> None:
@@ -291,7 +293,7 @@ class _SimulatingRunner(Runner):
     def refuse(self, line: int, error: KschedxError) -> None:
         # The error is only recorded, because raising it would also abort the test of a fix.
         if not self.has_stopped:
-            self.run(UnreadLine(line=line, verb="", error=error))
+            self.run(UnreadableLine(line=line, verb="", error=error))
         self.has_stopped = True
 
     def server(self) -> ScriptServer:
@@ -310,7 +312,7 @@ class _SimulatingRunner(Runner):
         self._server.corrections = [
             correction for correction in step.corrections if correction.line == command.line
         ]
-        parts = command.parts(Progress(self.server, lambda: ends[-1].fails))
+        parts = command.parts(ScriptProgress(self.server, lambda: ends[-1].fails))
         for position, part in enumerate(parts):
             # `server()` takes a new snapshot, which only a part that names objects needs.
             server = self.server() if part.selection.named else self._server
@@ -319,7 +321,7 @@ class _SimulatingRunner(Runner):
                 notes = [*request.notes, *command.defaults.notes]
                 doubts = [*request.doubts, *command.defaults.doubts]
                 request = replace(request, notes=notes, doubts=doubts)
-            end = replace(step.carry_out(part, request, self._simulation), whole=command)
+            end = replace(step.carry_out(part, request, self._simulation), whole_command=command)
             ends.append(end)
             hangs = (end.is_stuck and not end.gives_up) or not self._world.settled
             if hangs or request.never_ends:
@@ -349,7 +351,9 @@ def _collect_deferred_writes(ends: Sequence[CommandEnd]) -> dict[ObjectName, Wri
     """
     deferred: dict[ObjectName, Write] = {}
     for position, end in enumerate(ends):
-        later_ends = (other for other in ends[position:] if other.whole is not end.whole)
+        later_ends = (
+            other for other in ends[position:] if other.whole_command is not end.whole_command
+        )
         may_affect_later = any(map(_depends_on_pods, later_ends))
         for write in end.request.changes:
             earlier_write = deferred.pop(write.name, None)
@@ -358,7 +362,7 @@ def _collect_deferred_writes(ends: Sequence[CommandEnd]) -> dict[ObjectName, Wri
             # The next run of a CronJob is always taken to come after the script.
             is_cron_job = isinstance(write.new, PodOwner) and write.new.runs_on_schedule
             if may_affect_later and not is_cron_job:
-                end.request.doubt(
+                end.request.add_doubt(
                     f"what {write.name} does to pods during the later commands is not simulated"
                 )
             elif earlier_write:

@@ -19,14 +19,14 @@ from kschedx.model.api.workloads.rollable import Rollable, as_rollable, strategy
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.ownership import (
     Owner,
+    describe_unread_kind,
     replicas_of,
     template_of,
     templates_of,
-    why_unread,
 )
 from kschedx.model.cluster.pod_starts import PodStart
 from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.required_objects import with_whole_objects
+from kschedx.model.cluster.required_objects import requirements_met_by_running
 from kschedx.model.cluster.start_obstacles import OS_LABEL, StartObstacle
 from kschedx.model.snapshot.kinds import WORKLOADS
 from kschedx.model.snapshot.redact.pseudonyms import split_image
@@ -60,7 +60,7 @@ SAME: Final = "same"
 """The workload needs no new pod. It may still differ, such as by having fewer replicas."""
 
 
-WITH_PODS: Final[tuple[type[Object], ...]] = (*WORKLOADS, Pod)
+KINDS_WITH_PODS: Final[tuple[type[Object], ...]] = (*WORKLOADS, Pod)
 """The kinds that can be targets: all workloads, and Pod."""
 
 
@@ -71,7 +71,7 @@ class Target(Record):
     """The object as the API server would store it, with defaults."""
     before: Object | None
     """The object in the cluster before the change, or None if it is created."""
-    shown: ObjectName
+    shown_name: ObjectName
     """The object's kind and name as written in the manifest.
 
     For a CronJob, this names the CronJob itself, while `item` is the Job of its next run.
@@ -87,11 +87,11 @@ class Target(Record):
     """The apply that fails because of `overwrites`, such as "helm upgrade"; empty if none does."""
     replaces: Object | None = None
     """The object in the cluster that is deleted so that this one can be created in its place."""
-    unread: Owner | None = None
+    unread_controller: Owner | None = None
     """The custom workload that decides how this workload rolls out, if that was not read."""
     scaling: Scaling | None = None
     """What an autoscaler does with the replicas. `item` has the number that it ends at."""
-    reload: ObjectName | None = None
+    reloaded_for: ObjectName | None = None
     """The ConfigMap or Secret whose change makes Stakater's Reloader restart the workload."""
     stored_cron_job: Object | None = None
     """For the next run of a CronJob, that CronJob before the change; None if it is created."""
@@ -125,7 +125,7 @@ class Target(Record):
     @property
     def rollable(self) -> Rollable | None:
         """The workload, if its kind has rollouts and all that controls them was read; else None."""
-        return None if self.unread else as_rollable(self.item)
+        return None if self.unread_controller else as_rollable(self.item)
 
     @property
     def dip(self) -> int | None:
@@ -149,8 +149,8 @@ class Target(Record):
         # Imported here for a fast start: `kschedx why` needs this module, but rarely the simulator.
         from kschedx.replay.simulate.controllers.kinds import why_not_simulated
 
-        if self.unread:
-            return why_unread(self.unread.kind)
+        if self.unread_controller:
+            return describe_unread_kind(self.unread_controller.kind)
         return "" if self.workload is None else why_not_simulated(self.workload)
 
 
@@ -192,7 +192,7 @@ def changes_only_images(target: Target) -> bool:
     return _differs_at_most_in(target, "image")
 
 
-def only_grows(target: Target) -> bool:
+def only_raises_resources(target: Target) -> bool:
     """Return whether the manifest changes nothing but container images and resources.
 
     Returns False if the manifest lowers a resource request.
@@ -268,7 +268,7 @@ def start_obstacles(
                 obstacle for obstacle in obstacles if obstacle.is_certain and not obstacle.need
             ]
         if obstacles:
-            obstacles_by_target[target.shown] = obstacles
+            obstacles_by_target[target.shown_name] = obstacles
     return obstacles_by_target
 
 
@@ -298,4 +298,4 @@ def _is_doubt_of_earlier_runs(obstacle: StartObstacle, target: Target, cluster: 
         return False
     if cluster.contents_of(required.kind, cron_job.namespace, required.name) is not None:
         return False  # the change writes that object
-    return required in with_whole_objects(cron_job, cluster.as_read or cluster)
+    return required in requirements_met_by_running(cron_job, cluster.as_read or cluster)

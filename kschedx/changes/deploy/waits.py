@@ -1,13 +1,13 @@
 """What `kubectl wait`, `rollout status` and `delete` wait for, and why that may not happen.
 
 A simulated script lets time pass until the awaited state is reached, such as "this pod is Ready".
-`awaited_state` gives the test for that state. If the state is never reached, `why_in_vain` gives
-the reason for the answer. A `World` is the cluster within a running simulation.
+`make_wait_test` gives the test for that state. If the state is never reached, `why_wait_never_ends`
+gives the reason for the answer. A `World` is the cluster within a running simulation.
 """
 
 from collections.abc import Callable
 
-from kschedx.changes.scenarios.missing_pods import why_missing
+from kschedx.changes.scenarios.missing_pods import why_pods_are_missing
 from kschedx.changes.scenarios.pods import why_not_removed
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.model.api.meta import Object
@@ -28,7 +28,7 @@ from kschedx.replay.simulate.simulation import Simulation
 from kschedx.replay.simulate.world import World
 
 
-def awaited_state(
+def make_wait_test(
     item: Object, condition: str, simulation: Simulation, plane: ControlPlane
 ) -> Callable[[World], bool] | None:
     """Return a function that tells whether `item` meets the condition that a command waits for.
@@ -50,10 +50,10 @@ def awaited_state(
             # Helm 3 lets a Deployment lack `maxUnavailable` of its new pods.
             needed_new = item.replicas - limits.max_unavailable
             return lambda _: (
-                _count_ready_new_pods(rollout_in(simulation, plane, item)) >= needed_new
+                _count_ready_new_pods(current_rollout(simulation, plane, item)) >= needed_new
             )
         case Rollable(), "rollout" | "mostly-rolled-out":
-            return lambda _: _is_rolled_out(rollout_in(simulation, plane, item))
+            return lambda _: _is_rolled_out(current_rollout(simulation, plane, item))
         case Workload(), "available" if limits := item.replica_limits:
             # A Deployment is Available while it lacks at most `maxUnavailable` pods, old or new.
             needed = item.replicas - limits.max_unavailable
@@ -61,7 +61,7 @@ def awaited_state(
     return None
 
 
-def why_in_vain(item: Object, simulation: Simulation, plane: ControlPlane) -> Summary:
+def why_wait_never_ends(item: Object, simulation: Simulation, plane: ControlPlane) -> Summary:
     """Return why a wait for this object does not end."""
     world = simulation.world
     if isinstance(item, Pod):
@@ -69,13 +69,13 @@ def why_in_vain(item: Object, simulation: Simulation, plane: ControlPlane) -> Su
             return Summary("a pod that it waits for is deleted")
         if live.terminating:
             return Summary(f"pod {live.key} {why_not_removed(world, live)}")
-        return why_missing(world, world.store.workload_of(live) or Owner.of(live.pod))
+        return why_pods_are_missing(world, world.store.workload_of(live) or Owner.of(live.pod))
     if isinstance(item, Rollable) and (
-        holding_setting := rollout_in(simulation, plane, item).held_by
+        holding_setting := current_rollout(simulation, plane, item).held_by
     ):
         return Summary(holding_setting)
     if isinstance(item, Workload):
-        return why_missing(world, Owner.of(item))
+        return why_pods_are_missing(world, Owner.of(item))
     state = "is not Ready" if isinstance(item, Node) else "stays as long as it is in use"
     return Summary(f"{ObjectName.of(item)} {state}")
 
@@ -86,7 +86,9 @@ def _still_exists(world: World, item: Object) -> bool:
     return stored is not None and stored.metadata.uid == item.metadata.uid
 
 
-def rollout_in(simulation: Simulation, plane: ControlPlane, item: Rollable) -> SimulatedRollout:
+def current_rollout(
+    simulation: Simulation, plane: ControlPlane, item: Rollable
+) -> SimulatedRollout:
     """Return how far the rollout of a workload has got in a simulation."""
     rollout = Rollout(plane, simulation.world.initial.snapshot, (item,))
     return SimulatedRollout(rollout, Result(Change(()), simulation))
@@ -109,7 +111,7 @@ def _is_pod_ready(world: World, pod: Pod) -> bool:
 
 
 def _count_ready_new_pods(rollout: SimulatedRollout) -> int:
-    return sum(live.ready for live in rollout.new)
+    return sum(live.ready for live in rollout.new_pods)
 
 
 def _count_ready(world: World, item: Workload) -> int:

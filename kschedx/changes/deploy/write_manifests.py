@@ -10,7 +10,11 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import Any, Final
 
 from kschedx.base.record import field, replace
-from kschedx.changes.deploy.accounting import WriteAccount, made_secrets, may_make_objects
+from kschedx.changes.deploy.accounting import (
+    FieldTreatments,
+    may_create_config_objects,
+    secrets_made_by_operator,
+)
 from kschedx.changes.deploy.commands import ChangingCommand, Command
 from kschedx.changes.deploy.contents import contents_after, contents_before
 from kschedx.changes.deploy.kind_roles import KindRole, role_of
@@ -26,13 +30,13 @@ from kschedx.model.ecosystem.deploy_tools import KUBECTL
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import Kind
-from kschedx.model.snapshot.snapshot import Contents, Snapshot
-from kschedx.replay.apiserver.apply import Method
+from kschedx.model.snapshot.snapshot import ConfigContents, Snapshot
+from kschedx.replay.apiserver.apply import WriteMethod
 from kschedx.replay.apiserver.errors import RefusedError
-from kschedx.replay.apiserver.named import Named, OtherKind
+from kschedx.replay.apiserver.named import OtherKind, RequestedObject
 from kschedx.replay.apiserver.write import Write
 
-IS_PARTIAL: Final = "kschedx.io/partial"
+PARTIAL_ANNOTATION: Final = "kschedx.io/partial"
 """The annotation that marks an incomplete manifest, which has only a name and its data's keys.
 
 kschedx generates such a manifest for a command like `kubectl create secret`.
@@ -44,59 +48,59 @@ _DEFAULT_NODE_PORTS: Final = range(30000, 32768)
 class WriteManifests(ChangingCommand, kw_only=True):
     """`kubectl apply`, `create` or `replace`. If one object is refused, the others are written."""
 
-    method: Method
+    method: WriteMethod
     mode: str = "apply"
     """One of "apply", "create" and "replace"."""
-    last: Mapping[ObjectName, Named] = field(default_factory=dict)
+    last_applied: Mapping[ObjectName, RequestedObject] = field(default_factory=dict)
     """The manifests that were applied last, if the tool keeps them, as Helm does."""
-    absent: Collection[ObjectName] = ()
+    known_absent: Collection[ObjectName] = ()
     """The objects that cannot exist yet, because Helm would otherwise have refused to begin."""
 
     @property
-    def defers(self) -> bool:
+    def simulates_operator_resources(self) -> bool:
         return True
 
     def send(self, server: ScriptServer) -> Request:
         request = super().send(server)
-        for name in filter(server.leaves_out, self.absent):
+        for name in filter(server.fix_omits, self.known_absent):
             # If a tested fix omits a new object, that object does not exist. Without this entry,
             # omitting a Secret that lacks a needed key would seem to solve the problem.
-            request.rewritten[name.parts] = Contents(exists=False, is_new=True)
+            request.rewritten[name.parts] = ConfigContents(exists=False, is_new=True)
         return request
 
     def _if_none_matches(self, server: ScriptServer, request: Request) -> None:
         return  # manifests name their objects, so there is no selector that could be wrong
 
-    def _send_object(self, named: Named, server: ScriptServer, request: Request) -> None:
+    def _send_object(self, named: RequestedObject, server: ScriptServer, request: Request) -> None:
         if self.mode == "apply" and not value_at(named.manifest, "metadata.name"):
             raise RefusedError(f"{self.name} cannot use generateName", f"use {kubectl('create')}")
         named = self._with_namespace(named, server)
-        named = replace(named, manifest=server.corrected(named.address, named.manifest))
+        named = replace(named, manifest=server.corrected(named.object_name, named.manifest))
         # For a kind that snapshots hold, the server itself refuses to create an object twice.
-        creates_twice = self.mode == "create" and server.is_known_to_exist(*named.address.parts)
+        creates_twice = self.mode == "create" and server.is_known_to_exist(*named.object_name.parts)
         if creates_twice and named.type is None:
-            raise RefusedError(f"{named.address} exists already")
+            raise RefusedError(f"{named.object_name} exists already")
 
-        if IS_PARTIAL in (value_at(named.manifest, "metadata.annotations") or ()):
+        if PARTIAL_ANNOTATION in (value_at(named.manifest, "metadata.annotations") or ()):
             # An incomplete manifest can be neither validated nor compared.
-            server.known.forget(named.address)
+            server.known.forget(named.object_name)
             write = Write(None, None, named, compare=lambda: ())
         else:
-            write = request.accepted(self._write(named, server))
+            write = request.require_accepted(self._write(named, server))
 
         role = self._note_and_get_role(named, server)
         for message in self._possible_refusals(write, server):
-            request.doubt(message, DoubtCode.MAY_BE_REFUSED)
-        request.doubts.extend(WriteAccount(write, server.first).doubts())
-        if may_make_objects(write):
+            request.add_doubt(message, DoubtCode.MAY_BE_REFUSED)
+        request.doubts.extend(FieldTreatments(write, server.initial).doubts())
+        if may_create_config_objects(write):
             request.may_gain_objects.add(write.name.namespace)
         if role is KindRole.SIMULATED:
             request.writes.append(write)
         else:
-            request.other_writes.append(write)
+            request.untracked_writes.append(write)
             self._note_config_contents(write, role, server, request)
 
-    def _write(self, named: Named, server: ScriptServer) -> Write:
+    def _write(self, named: RequestedObject, server: ScriptServer) -> Write:
         """Send one manifest to the server, and return the result. Raises RefusedError."""
         kind = named.kind
         was_read = isinstance(kind, Kind) and named.type and server.snapshot.read(kind.type)
@@ -110,7 +114,7 @@ class WriteManifests(ChangingCommand, kw_only=True):
         # So `create` could wrongly find that such an object exists, and it is applied instead.
         if self.mode == "create" and role_of(kind, named.name) is not KindRole.MAY_CHANGE_PODS:
             return server.create(named, self.method)
-        last_applied = self.last.get(named.address)
+        last_applied = self.last_applied.get(named.object_name)
         last_manifest = dict(last_applied.manifest or {}) if last_applied else None
         return server.apply(named, self.method, last_manifest)
 
@@ -119,13 +123,13 @@ class WriteManifests(ChangingCommand, kw_only=True):
     ) -> None:
         """Note which ConfigMaps, Secrets and keys exist after the write of an untracked object."""
         assert write.named is not None
-        for name in made_secrets(write):
-            request.rewritten[name.parts] = Contents(is_assumed=True)
+        for name in secrets_made_by_operator(write):
+            request.rewritten[name.parts] = ConfigContents(is_assumed=True)
         if role is KindRole.REFERRED_TO:
             address = self._address(write.named, server)
             before = contents_before(address, server.snapshot)
-            if before is None and write.name in self.absent:
-                before = Contents(exists=False, is_new=True)
+            if before is None and write.name in self.known_absent:
+                before = ConfigContents(exists=False, is_new=True)
             replaces = self.mode != "apply"
             request.rewritten[address] = contents_after(write, before, replaces=replaces)
 
@@ -188,11 +192,11 @@ class DiffCommand(Command, kw_only=True):
     def send(self, server: ScriptServer) -> Request:
         why_it_fails = "it exits with 1 if there are differences"
         request = self.apply.send(server.copy()) if self.apply else Request()
-        writes = *request.writes, *request.other_writes
+        writes = *request.writes, *request.untracked_writes
         if writes and not request.refusals:
             if all(write.is_unchanged for write in writes):
                 return Request()
             # No difference was found, but the input lacks some of the fields to compare.
             if all(write.may_be_unchanged for write in writes):
-                return Request(interruption=why_it_fails, may_interrupt=True)
+                return Request(interruption=why_it_fails, is_interruption_uncertain=True)
         return Request(interruption=why_it_fails)

@@ -13,7 +13,7 @@ from typing import Final
 
 from kschedx.base.record import Record, field, replace
 from kschedx.base.words import noun_and_names
-from kschedx.changes.deploy.reloads import changes_data, reload_note, reloaded_by
+from kschedx.changes.deploy.reloads import changes_data, reload_note, workloads_reloaded_by
 from kschedx.changes.deploy.request import DeletedOwner, Request
 from kschedx.model.api.core import Namespace, Service, ServiceAccount
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
@@ -39,9 +39,9 @@ from kschedx.model.cluster.revisions import with_restart_annotation
 from kschedx.model.cluster.webhooks import selects
 from kschedx.model.cluster.workload import has_failure_on_record
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
-from kschedx.model.snapshot.events import short_workloads
+from kschedx.model.snapshot.events import workloads_lacking_pods
 from kschedx.model.snapshot.kinds import BY_TYPE, scaled_kind
-from kschedx.model.snapshot.snapshot import Contents, Snapshot, key_of
+from kschedx.model.snapshot.snapshot import ConfigContents, Snapshot, key_of
 from kschedx.replay.apiserver.errors import RefusedError
 from kschedx.replay.apiserver.write import Write
 from kschedx.replay.simulate.change import Apply, DeleteWorkload, MarkNew, PutNode, RemoveNode
@@ -82,7 +82,7 @@ _GARBAGE_COLLECTED_KINDS: Final = (
 """The kinds, besides pods and workloads, whose objects are deleted with their owner."""
 
 
-class Writer(Record):
+class SimulationWriter(Record):
     """Makes the changes of one command in a simulation, and lists what they affect."""
 
     simulation: Simulation
@@ -95,7 +95,7 @@ class Writer(Record):
     """The workloads that the command changes on purpose."""
     leaving_nodes: list[str] = field(default_factory=list)
     """The deleted nodes that Karpenter drains before it lets them go."""
-    leaving: list[LivePod] = field(default_factory=list)
+    leaving_pods: list[LivePod] = field(default_factory=list)
     """The pods that the command deletes, directly or together with their workloads."""
 
     @property
@@ -127,7 +127,7 @@ class Writer(Record):
         if write.new is None and not (write.orphans or isinstance(item, Pod)):
             self._after_deletion(item)
 
-    def write_unread(self) -> None:
+    def apply_untracked_writes(self) -> None:
         """Apply the effects of the command's writes to untracked objects, such as Secrets."""
         world = self._world
         for deleted in self.request.deleted_owners:
@@ -137,7 +137,7 @@ class Writer(Record):
                 kind = BY_TYPE.get(type(item))
                 if kind and not deleted.name and deleted.is_kind(kind.api_version, kind.kind):
                     self._write_workload(item, Write(item, None))
-        for write in filter(changes_data, self.request.other_writes):
+        for write in filter(changes_data, self.request.untracked_writes):
             self._restart_as_reloader(write)
         if self.request.rewritten or self.request.may_gain_objects:
             snapshot = world.snapshot
@@ -163,7 +163,7 @@ class Writer(Record):
         # The workloads that the script has changed must be seen in their current versions.
         changed_workloads = filter(None, map(world.store.workloads.get, world.subjects))
         cluster = world.snapshot.with_objects(changed_workloads)
-        for item in reloaded_by(write, cluster):
+        for item in workloads_reloaded_by(write, cluster):
             name = ObjectName.of(item)
             owner = Owner.of(item)
             if name not in getting_new_pods and owner in world.store.workloads:
@@ -183,7 +183,7 @@ class Writer(Record):
         ]
         if unknown_finalizers:
             finalizers = noun_and_names("finalizer", unknown_finalizers)
-            self.request.doubt(f"{name} has the {finalizers}, which may keep it")
+            self.request.add_doubt(f"{name} has the {finalizers}, which may keep it")
         if isinstance(item, PodOwner) and kind is not None:
             owner = DeletedOwner(f"{kind.kind}.{kind.groups[0]}", item.namespace, item.name)
             self._collect_garbage(owner.owns, item.namespace)
@@ -226,7 +226,7 @@ class Writer(Record):
         self._add_subject(world.store.top_owner(owner))
         # An Argo Rollout, for example, can borrow the pod template of a Deployment.
         if borrowers := users_of_template(item, world.initial.snapshot):
-            self.request.doubt(
+            self.request.add_doubt(
                 f"the rollout of {ObjectName.of(borrowers[0])}, which "
                 "uses this template, is not simulated"
             )
@@ -235,7 +235,7 @@ class Writer(Record):
             world.forget_workload(owner)
             return
         if write.new is None:
-            self.leaving.extend(world.store.pods_of_workload(owner))
+            self.leaving_pods.extend(world.store.pods_of_workload(owner))
             DeleteWorkload(owner).perform(self.simulation)
             return
 
@@ -263,7 +263,7 @@ class Writer(Record):
             if is_control_plane(node):  # etcd may lose its quorum, or the last API server may go
                 stop_without_majority(self._world)
             return
-        put_node(node, write.old).perform(self.simulation)
+        put_node_step(node, write.old).perform(self.simulation)
 
     def _write_pod(self, pod: Pod, write: Write) -> None:
         world = self._world
@@ -275,14 +275,14 @@ class Writer(Record):
             if refusal := world.admission.refusal(world.views.of(pod), None):
                 raise RefusedError(f"the API server refuses Pod {pod.key}: {refusal.message}")
             if pod.spec.node_name or not world.create(pod, None):
-                self.request.doubt(f"the creation of pod {pod.key} is not simulated")
+                self.request.add_doubt(f"the creation of pod {pod.key} is not simulated")
         elif live is not None and write.new is None:
             self._delete_pod(live)
         elif live is not None:
             self._update_pod(live, pod)
 
     def _delete_pod(self, live: LivePod) -> None:
-        self.leaving.append(live)
+        self.leaving_pods.append(live)
         if live.terminating and self.grace_seconds == 0:  # as with `kubectl delete --force`
             self._world.remove(live.key)
         else:
@@ -293,13 +293,13 @@ class Writer(Record):
         world = self._world
         owner = world.store.workloads.get(live.owner) if live.owner else None
         if owner and pod.labels != live.pod.labels and not may_match(owner.selector, pod.labels):
-            self.request.doubt(
+            self.request.add_doubt(
                 f"it takes pod {pod.key} from its controller, which is not simulated"
             )
-        had_finalizers = live.pod.holding_finalizers
+        had_finalizers = live.pod.blocking_finalizers
         live = world.update_pod(live, pod)
         # With other labels, the pod may count towards other disruption budgets.
-        self.simulation.disruption.rewrite(pod.namespace)
+        self.simulation.disruption.update_namespace(pod.namespace)
         if live.terminating and had_finalizers and not world.is_dead(live.node):
             # The update may have removed the finalizers that kept the pod.
             world.remove(live.key)
@@ -312,7 +312,7 @@ class Writer(Record):
         """Create or update an object that is not a workload, a pod or a node."""
         world = self._world
         if isinstance(item, PodDisruptionBudget):
-            self.simulation.disruption.rewrite(item.namespace, [item])
+            self.simulation.disruption.update_namespace(item.namespace, [item])
             return
         if isinstance(item, PersistentVolume) and write.old is None:
             item = replace(item, status=PersistentVolumeStatus(phase="Available"))
@@ -330,7 +330,9 @@ class Writer(Record):
         for claim in self._world.snapshot.all(PersistentVolumeClaim).values():
             # The labels of a volume matter only to a claim that selects volumes by them.
             if not claim.spec.volume_name and (write.changes_spec or claim.spec.selector):
-                self.request.doubt(f"whether {ObjectName.of(claim)} binds to it is not simulated")
+                self.request.add_doubt(
+                    f"whether {ObjectName.of(claim)} binds to it is not simulated"
+                )
                 return
 
     def _scaled_into_limits(self, scaler: HorizontalPodAutoscaler) -> Workload | None:
@@ -361,7 +363,7 @@ class Writer(Record):
             self._collect_garbage(lambda other: other.namespace == item.name, item.name)
             # The empty name stands for all ConfigMaps or Secrets of the namespace.
             self.request.rewritten.update(
-                {(kind, item.name, ""): Contents(exists=False) for kind in CONFIG_KINDS}
+                {(kind, item.name, ""): ConfigContents(exists=False) for kind in CONFIG_KINDS}
             )
         self._remove_other(item)
 
@@ -378,7 +380,7 @@ class Writer(Record):
     def _is_in_use(self, item: Object) -> bool:
         """Return whether a finalizer keeps a claim for its pod, or a volume for its claim."""
         if isinstance(item, PersistentVolumeClaim):
-            return self._world.store.user_of(item) is not None
+            return self._world.store.pod_using_claim(item) is not None
         claims = self._world.snapshot.all(PersistentVolumeClaim).values()
         return isinstance(item, PersistentVolume) and any(
             claim.spec.volume_name == item.name for claim in claims
@@ -387,7 +389,7 @@ class Writer(Record):
     def _react_to(self, item: Object) -> None:
         """Let admission, controllers and Pending pods react to a written or deleted object."""
         world = self._world
-        world.admission.follow(world.snapshot)
+        world.admission.use_snapshot(world.snapshot)
         if isinstance(item, ServiceAccount):
             if world.snapshot.get(ServiceAccount, key_of(item)):
                 world.starts.created_accounts.add(key_of(item))
@@ -412,7 +414,7 @@ class Writer(Record):
                 world.enqueue(world.store.pods[key])
 
 
-def put_node(node: Node, old: Object | None) -> PutNode:
+def put_node_step(node: Node, old: Object | None) -> PutNode:
     """Return the step that writes a node, with the taint that follows from a cordon."""
     if isinstance(old, Node) and old.spec.unschedulable != node.spec.unschedulable:
         node = node.with_cordon(unschedulable=node.spec.unschedulable)
@@ -421,10 +423,10 @@ def put_node(node: Node, old: Object | None) -> PutNode:
 
 def _workloads_lacking_pods(snapshot: Snapshot) -> list[Workload]:
     """Return the workloads whose controllers have not created all their pods."""
-    # `short_workloads` has only the direct owners of pods, and so no Deployment.
+    # `workloads_lacking_pods` has only the direct owners of pods, and so no Deployment.
     deployments = snapshot.all(Deployment).values()
     failing = (item for item in deployments if has_failure_on_record(snapshot, item))
-    return [*short_workloads(snapshot), *failing]
+    return [*workloads_lacking_pods(snapshot), *failing]
 
 
 def _affects_admission_of(item: Object, workload: Workload) -> bool:

@@ -21,6 +21,6 @@ def assess(scenario: Scenario, options: AssessmentOptions | None = None) -> Chan
     if script is None or not script.deferred:
         return result
     # Imported here, because most changes do not need this module.
-    from kschedx.changes.detection.deferred import with_deferred
+    from kschedx.changes.detection.deferred import with_deferred_objects
 
-    return with_deferred(result, script)
+    return with_deferred_objects(result, script)

@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from kschedx.base.words import format_count, inflect
-from kschedx.changes.deploy.accounting import WriteAccount, short_name
+from kschedx.changes.deploy.accounting import FieldTreatments, without_api_group
 from kschedx.changes.deploy.treatments import Treatment
 from kschedx.changes.verdicts.assumption import STAYS_DOWN, Assumption
 from kschedx.model.api.meta import Object
@@ -20,7 +20,7 @@ from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.ownership import pods_of, templates_of
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.admission.start_settings import start_settings_of
-from kschedx.model.snapshot.kinds import APPLIED
+from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.differences import FieldChange
 from kschedx.replay.apiserver.write import Write
@@ -46,7 +46,7 @@ def assumptions_of(
     for write in writes:
         if write.is_deletion or write.refusals:
             continue
-        assumed = WriteAccount(write, before).with_treatment(Treatment.ASSUMED)
+        assumed = FieldTreatments(write, before).changes_with_treatment(Treatment.ASSUMED)
         if _is_known_change(write, before):
             fields.setdefault(write.name, {}).update(dict.fromkeys(map(_field_name, assumed)))
         if isinstance(write.new, PodOwner | Pod):
@@ -91,7 +91,7 @@ def _assumption_about(
 ) -> Assumption:
     """Return what is assumed about one object. `versions` is None if the object has no pods."""
     if versions is None:
-        return Assumption(short_name(name), fields)
+        return Assumption(without_api_group(name), fields)
     old, new = versions
     new_images = tuple(image for image in _images_of(new) if image not in _images_of(old))
     # Images are named apart, and a new workload has no changed fields.
@@ -114,7 +114,7 @@ def _describe_failed_rollout(old: Object, new: Object, before: Snapshot) -> str:
     The result is empty if no Ready pod would be replaced, or if the kind's strategy is not
     modelled.
     """
-    is_known = isinstance(new, APPLIED)
+    is_known = isinstance(new, APPLIED_WORKLOADS)
     if not (is_known and isinstance(new, Rollable) and isinstance(old, Rollable)):
         return ""
     if new.paused or not new.replaces_pods:
@@ -123,7 +123,7 @@ def _describe_failed_rollout(old: Object, new: Object, before: Snapshot) -> str:
     wanted = ready if new.one_per_node else new.replicas
     if not (ready and wanted) or new.partition >= wanted:
         return ""
-    kept = pods_kept(new, ready, wanted)
+    kept = count_surviving_old_pods(new, ready, wanted)
     if not kept:
         return STAYS_DOWN
     serving = (
@@ -138,7 +138,7 @@ def _describe_failed_rollout(old: Object, new: Object, before: Snapshot) -> str:
     return f"If not, {serving}"
 
 
-def pods_kept(item: Rollable, ready: int, wanted: int) -> int:
+def count_surviving_old_pods(item: Rollable, ready: int, wanted: int) -> int:
     """Return how many old pods stay Ready in a rollout whose new pods never become Ready.
 
     `ready` is the number of Ready pods before the rollout, and `wanted` the desired number.

@@ -11,11 +11,11 @@ from collections.abc import Iterator
 from kschedx.base.record import replace
 from kschedx.base.words import as_sentence, format_count
 from kschedx.changes.detection.detectors.namespaces import namespace_notes
-from kschedx.changes.detection.grace_periods import grace_rows
-from kschedx.changes.detection.other_times import OTHER_TIMES
+from kschedx.changes.detection.grace_periods import grace_period_rows
+from kschedx.changes.detection.other_times import OTHER_TIMES_ROW
 from kschedx.changes.detection.result import ChangeResult
-from kschedx.changes.scenarios.drain.maintenance import ailing_workloads
-from kschedx.changes.scenarios.summary import ONE_ORDER, Summary, ailing_rows
+from kschedx.changes.scenarios.drain.maintenance import already_failing_workloads
+from kschedx.changes.scenarios.summary import OTHER_ORDER_ROW, Summary, already_failing_rows
 from kschedx.changes.verdicts.risk import DRAIN, RiskCode, Verdict
 from kschedx.diagnosis.rows.effects import dip_clause
 from kschedx.diagnosis.rows.row import Label, Row, fit_rows_to_card
@@ -52,8 +52,8 @@ def card_rows(result: ChangeResult, *more: Row) -> tuple[Row, ...]:
     are_dips_shown = not assessment.risks or any(risk.effect for risk in assessment.risks)
     rows += (replace(row, is_detail=are_dips_shown) for row in summary.dips)
     if world.failed_nodes:
-        losing_pods = {effect.owner for effect in result.effects if effect.is_short}
-        rows += ailing_rows(map(str, ailing_workloads(world) - losing_pods))
+        losing_pods = {effect.owner for effect in result.effects if effect.ends_with_fewer_pods}
+        rows += already_failing_rows(map(str, already_failing_workloads(world) - losing_pods))
     for any_summary in result.summaries.values():
         rows += (row for row in any_summary.rows if row.label is Label.UNSURE)
     if main is None and (added := len(world.scaled_up)):
@@ -64,9 +64,9 @@ def card_rows(result: ChangeResult, *more: Row) -> tuple[Row, ...]:
     if assessment.risks or assessment.assumptions:  # these matter more than the spare capacity
         rows = [row.as_detail() if row.label is Label.ROOM else row for row in rows]
     if result.depends_on_times:
-        rows.append(OTHER_TIMES)
+        rows.append(OTHER_TIMES_ROW)
     if result.is_one_of_many:
-        rows.append(ONE_ORDER)
+        rows.append(OTHER_ORDER_ROW)
     return fit_rows_to_card(rows, keep=[Label.PREEMPTION])
 
 
@@ -81,12 +81,12 @@ def _is_held_and_cannot_restart(result: ChangeResult) -> bool:
     return any(risk.code is RiskCode.HELD and risk.workload == risks[0].workload for risk in risks)
 
 
-def answer_rows(result: ChangeResult, *more: Row) -> tuple[Row, ...]:
+def card_rows_with_grace_periods(result: ChangeResult, *more: Row) -> tuple[Row, ...]:
     """Return `card_rows`, and rows on the long grace periods that the simulation assumes.
 
     Those rows point to the option --stop-seconds, so this is only for commands that have it.
     """
-    return card_rows(result, *grace_rows(result), *more)
+    return card_rows(result, *grace_period_rows(result), *more)
 
 
 def _notes(result: ChangeResult) -> Iterator[str]:
@@ -96,11 +96,11 @@ def _notes(result: ChangeResult) -> Iterator[str]:
     # All commands of a script share one `run`.
     deletes = bool(commands and commands[0].run.deletes)
     if result.writes or result.before.dry_runs is not None:
-        from kschedx.changes.detection.dry_runs import dry_run_notes, unasked_policies
+        from kschedx.changes.detection.dry_runs import dry_run_notes, unasked_policy_notes
 
         yield from dry_run_notes(result.writes, result.before, deletes=deletes)
         if result.assessment.verdict is Verdict.OK:
-            yield from unasked_policies(result.writes, result.before)
+            yield from unasked_policy_notes(result.writes, result.before)
     if deletes:
         from kschedx.changes.detection.leftovers import leftover_notes
 

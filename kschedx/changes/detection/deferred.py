@@ -14,7 +14,7 @@ from kschedx.changes.deploy.manifests.plan import delete_objects, without_pods_o
 from kschedx.changes.deploy.manifests.planning import plan_writes
 from kschedx.changes.deploy.manifests.simulated import ManifestApply
 from kschedx.changes.deploy.simulated import SimulatedScript
-from kschedx.changes.detection.manifests import with_workloads
+from kschedx.changes.detection.manifests import assess_workloads
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.risk import origin_of
@@ -26,7 +26,7 @@ from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.write import Write
 
 
-def with_deferred(result: ChangeResult, script: SimulatedScript) -> ChangeResult:
+def with_deferred_objects(result: ChangeResult, script: SimulatedScript) -> ChangeResult:
     """Return the result of a script, with the risks, doubts and notes of its deferred objects."""
     plane = result.plane
     kueue_writes = {
@@ -48,15 +48,15 @@ def with_deferred(result: ChangeResult, script: SimulatedScript) -> ChangeResult
     plan = plan_writes(writes, cluster, plane.server)
     options = replace(result.options, before=result.before)
     analysis = NewPodAnalysis(ManifestApply.of(plan, plane).simulate(), options)
-    issues = with_workloads(analysis).issues
-    failing = {origin_of(issue).object for issue in issues if issue.topic.stops_pods}
-    notes = plan.limits(failing)
+    issues = assess_workloads(analysis).issues
+    failing = {origin_of(issue).object for issue in issues if issue.topic.prevents_scheduling}
+    notes = plan.notes_on_limits(failing)
     refused_anyway = result.next_runs.refused_anyway if result.next_runs else ()
     without_room = list(dict.fromkeys((*analysis.without_room_anyway, *refused_anyway)))
     if without_room:
         names = join_few_names(list(map(str, without_room)))
         notes = (f"a run of {names} has no room now, with or without this change", *notes)
-    return replace(result, of_parts=issues, notes=notes, without_room_anyway=without_room)
+    return replace(result, issues_of_parts=issues, notes=notes, without_room_anyway=without_room)
 
 
 def _undo_writes(writes: Collection[Write], cluster: Snapshot) -> Snapshot:

@@ -10,7 +10,7 @@ from itertools import islice, product
 from typing import Final, NamedTuple
 
 from kschedx.base.words import inflect, join_few_names, kind_spellings
-from kschedx.changes.deploy.accounting import short_name
+from kschedx.changes.deploy.accounting import without_api_group
 from kschedx.model.api.webhooks import ValidatingAdmissionPolicy, ValidatingWebhookConfiguration
 from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.cluster.ownership import templates_of
@@ -18,7 +18,7 @@ from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.webhooks import namespace_named
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.documents import metadata_of
-from kschedx.replay.apiserver.named import Named
+from kschedx.replay.apiserver.named import RequestedObject
 from kschedx.replay.apiserver.write import Write
 
 _Validator = ValidatingAdmissionPolicy | ValidatingWebhookConfiguration
@@ -52,7 +52,7 @@ def dry_run_notes(writes: Sequence[Write], cluster: Snapshot, *, deletes: bool) 
         if not _repeats_refusal(text, write)
     )
     for name, text in islice(warnings, _MAX_WARNINGS):
-        yield f'for {short_name(name)}, the API server warns "{text}"'
+        yield f'for {without_api_group(name)}, the API server warns "{text}"'
 
     # For each object, a clause on why the server refuses its pods; empty if it does not.
     pod_refusals = {write.name: write.dry_run.confirmation for write in writes}
@@ -61,7 +61,7 @@ def dry_run_notes(writes: Sequence[Write], cluster: Snapshot, *, deletes: bool) 
             pod_refusals[ObjectName(*name_parts)] = dry_run.pod_refusal
     refused = (name for name, clause in pod_refusals.items() if clause)
     for name in islice(refused, _MAX_WARNINGS):
-        yield f"for {short_name(name)}, {pod_refusals[name]}"
+        yield f"for {without_api_group(name)}, {pod_refusals[name]}"
 
     if untested := _name_untested(writes, pod_refusals, deletes=deletes):
         yield f"no dry run has tested {join_few_names(untested)}, so a policy may still refuse that"
@@ -76,10 +76,10 @@ def _name_untested(
         if write.dry_run.is_accepted or write.dry_run.doubt or pod_refusals[write.name]:
             continue
         if not (write.is_unchanged or write.refusals or write.is_deletion):
-            names.append(str(short_name(write.name)))
+            names.append(str(without_api_group(write.name)))
     for write in writes:
         if write.dry_run.is_pod_untested:
-            names.append(f"the pods of {short_name(write.name)}")
+            names.append(f"the pods of {without_api_group(write.name)}")
     untested = list(dict.fromkeys(names))
     if deletes:
         untested.append("deletions")
@@ -91,7 +91,7 @@ def _repeats_refusal(warning: str, write: Write) -> bool:
     return "PodSecurity" in warning and "PodSecurity" in write.dry_run.confirmation
 
 
-def unasked_policies(writes: Iterable[Write], cluster: Snapshot) -> Iterator[str]:
+def unasked_policy_notes(writes: Iterable[Write], cluster: Snapshot) -> Iterator[str]:
     """Yield a note on the validating policies and webhooks that would see a write or its new pods.
 
     Yield nothing if there are none, or if a dry run has asked them.
@@ -113,7 +113,7 @@ def _sees_any(validator: _Validator, requests: Sequence[_Request], cluster: Snap
     """Return whether the rules and selectors of a policy or webhook match one of the requests."""
     for hook in validator.webhooks:
         for rule, request in product(hook.rules, requests):
-            if not rule.sees(request.operation, request.group, request.resources):
+            if not rule.matches_request(request.operation, request.group, request.resources):
                 continue
             if hook.selects(namespace_named(request.namespace, cluster), request.labels):
                 return True
@@ -124,7 +124,7 @@ def _requests_of(write: Write) -> Iterator[_Request]:
     """Yield the request that a write sends, and the creation of the new pods that follow it."""
     if write.is_unchanged or write.is_deletion:
         return
-    named = write.named or Named.of(write.item)
+    named = write.named or RequestedObject.of(write.item)
     name = write.name
     labels = metadata_of(write.after or {}).metadata.labels
     resources = kind_spellings(name.kind.partition(".")[0])

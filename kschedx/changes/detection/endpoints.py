@@ -58,29 +58,31 @@ class Endpoints(Record, dict=True):
 
     change: ChangeResult
 
-    def after_rollouts(self, namespace: str) -> list[Backend]:
+    def pods_after_rollouts(self, namespace: str) -> list[Backend]:
         """Return the pods of a namespace as they would be if every rollout completed."""
         return [self._successor(name, live.pod) for name, live in self._active_pods(namespace)]
 
-    def in_the_end(self, namespace: str) -> list[Backend]:
+    def final_pods(self, namespace: str) -> list[Backend]:
         """Return the pods of a namespace at the end of the change, where rollouts may be stuck.
 
         If a workload does not get all its pods but has Ready ones, only those count.
         """
         pods = self._active_pods(namespace)
         partly_ready = {
-            name for name, live in pods if live.ready and name in self.change.lacking_pods
+            name for name, live in pods if live.ready and name in self.change.workloads_lacking_pods
         }
         return [
-            Backend(name, live.pod) if name in self.stuck else self._successor(name, live.pod)
+            Backend(name, live.pod)
+            if name in self.stuck_workloads
+            else self._successor(name, live.pod)
             for name, live in pods
             if live.ready or name not in partly_ready
         ]
 
     @cached_property
-    def stuck(self) -> frozenset[ObjectName]:
+    def stuck_workloads(self) -> frozenset[ObjectName]:
         """The workloads whose rollouts get stuck before their last old pod stops."""
-        risks = [issue for issue in self.change.of_parts if isinstance(issue, Risk)]
+        risks = [issue for issue in self.change.issues_of_parts if isinstance(issue, Risk)]
         stuck = {risk.workload for risk in risks if risk.code is RiskCode.STUCK and risk.is_certain}
         stuck.update(origin.object for _, origin in self.change.obstacles)
         down = {risk.workload for risk in risks if risk.effect and risk.effect.goes_down}
@@ -98,7 +100,7 @@ class Endpoints(Record, dict=True):
     @cached_property
     def _targets(self) -> Mapping[ObjectName, Target]:
         """The workloads that the change writes, unless the API server refuses them."""
-        return {target.shown: target for target in self.change.targets if not target.refused}
+        return {target.shown_name: target for target in self.change.targets if not target.refused}
 
     def _successor(self, name: ObjectName, pod: Pod) -> Backend:
         """Return the pod that replaces `pod` in a rollout which the simulation has left out.
@@ -189,7 +191,7 @@ class Endpoints(Record, dict=True):
                 changed.add(self.revision_label(name))
         return {key: value for key, value in pod.labels.items() if key not in changed}
 
-    def pinned_by(self, service: Service, pods: list[Backend]) -> ObjectName | None:
+    def workload_selected_by_hash(self, service: Service, pods: list[Backend]) -> ObjectName | None:
         """Return a workload whose pods match a Service's selector except for the revision hash.
 
         A workload whose hash changes is preferred. Return None if there is no such workload.
@@ -244,7 +246,7 @@ class Endpoints(Record, dict=True):
                     ports.setdefault(port_key(port.name, port.protocol), []).append(declared)
         return ports
 
-    def unresolved(self, service: Service, specs: Iterable[PodSpec]) -> list[ServicePort]:
+    def unresolved_ports(self, service: Service, specs: Iterable[PodSpec]) -> list[ServicePort]:
         """Return the Service's ports whose targetPort is a name that none of the `specs` has."""
         names = {name for spec in specs for name in self.named_ports(spec)}
         named = (port for port in service.spec.ports if isinstance(port.target_port, str))

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from kschedx.diagnosis.explain.kueue.diagnosis import AdmissionDiagnosis
     from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence
 
-Sharers = Literal["surge", "replicas", "workloads"]
+ClaimSharers = Literal["surge", "replicas", "workloads"]
 """Who shares a claim: the old and the new pod of a rollout, replicas, or two workloads."""
 NamespaceDeletion = Literal["dropped", "uninstalled", "pruned"]
 """Why a namespace is deleted although no command names it.
@@ -85,7 +85,7 @@ class UnservedKind(RiskFacts):
     manifest: Manifest
 
 
-class UnknownRelease(RiskFacts):
+class UnknownKubernetesVersion(RiskFacts):
     """Only some Kubernetes versions serve a manifest's API, and the cluster's is unknown."""
 
 
@@ -118,7 +118,7 @@ class NeedsLaterWave(RiskFacts):
 class ClaimUsedTwice(RiskFacts):
     """A ReadWriteOnce claim that two pods use at once."""
 
-    by: Sharers
+    by: ClaimSharers
 
 
 class BudgetNeverAllows(RiskFacts):

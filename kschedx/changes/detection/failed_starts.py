@@ -37,17 +37,17 @@ def new_start_obstacles(
     It is only included with `as_it_stands`.
     """
     for target in targets:
-        if target.shown not in obstacles_by_target:
+        if target.shown_name not in obstacles_by_target:
             continue
-        obstacles = obstacles_by_target[target.shown]
+        obstacles = obstacles_by_target[target.shown_name]
         keeps_templates = target.before and templates_of(target.before) == templates_of(target.item)
         if target.change == SAME and keeps_templates and not as_it_stands:
             continue
         certain = [obstacle for obstacle in obstacles if obstacle.is_certain]
         if certain:
-            yield from ((target.shown, obstacle) for obstacle in certain)
+            yield from ((target.shown_name, obstacle) for obstacle in certain)
         elif obstacles:
-            yield target.shown, obstacles[0]
+            yield target.shown_name, obstacles[0]
 
 
 def doubt_code(obstacle: StartObstacle) -> DoubtCode:
@@ -60,20 +60,20 @@ def start_topic(obstacle: StartObstacle) -> RiskTopic:
     return RiskTopic.UNFILLED_VALUE if obstacle.may_be_filled_in else RiskTopic.CANNOT_START
 
 
-def start_origin(name: ObjectName, obstacle: StartObstacle) -> RiskOrigin:
+def describe_start_obstacle(name: ObjectName, obstacle: StartObstacle) -> RiskOrigin:
     """Describe an obstacle of the workload `name`, with its fields and the facts for a fix."""
     subject = str(name) if name.kind == BARE_POD else f"a new pod of {name}"
-    verb = "become Ready" if obstacle.only_unready else "start"
+    verb = "become Ready" if obstacle.blocks_only_readiness else "start"
     origin = RiskOrigin(
         name,
         f"{subject} {certainty_verb(is_certain=obstacle.is_certain)} not {verb}",
         obstacle.clause,
         (_READ_KEYS_NOTE,) if obstacle.is_unread else (),
-        suspects=suspects.of_obstacle(obstacle),
+        suspects=suspects.fields_for_obstacle(obstacle),
         about=_finding_subject(obstacle),
     )
-    if obstacle.meant:
-        return replace(origin, facts=MistypedValue(obstacle.path[-1], obstacle.meant))
+    if obstacle.intended_value:
+        return replace(origin, facts=MistypedValue(obstacle.path[-1], obstacle.intended_value))
     is_missing = obstacle.is_certain and obstacle.requirement
     return replace(origin, facts=MissingKey(name, obstacle.keys)) if is_missing else origin
 

@@ -7,7 +7,7 @@ that is briefly down is set apart from a workload that stays down.
 
 from __future__ import annotations
 
-from kschedx.changes.scenarios.missing_pods import failure_of, has_unknown_roles
+from kschedx.changes.scenarios.missing_pods import has_unknown_roles, why_workload_failed
 from kschedx.changes.verdicts.fragility import Fragility
 from kschedx.changes.verdicts.risk import Risk, RiskCode
 from kschedx.model.cluster.claims import bound_volumes
@@ -37,7 +37,7 @@ def fragility_of(risk: Risk, world: World) -> Fragility:
 
 def _fragility_of_loss(effect: Effect, world: World) -> Fragility:
     """Classify a workload that ends with fewer Ready pods than it had and wants."""
-    if effect.owner.kind == BARE_POD or failure_of(world, effect.owner):
+    if effect.owner.kind == BARE_POD or why_workload_failed(world, effect.owner):
         return Fragility.ENDS
     if effect.ends_down:
         return Fragility.STAYS_DOWN

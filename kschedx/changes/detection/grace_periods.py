@@ -19,7 +19,7 @@ _MAX_ROWS: Final = 2
 """The number of rows that are shown without --details."""
 
 
-def grace_rows(result: ChangeResult) -> Iterator[Row]:
+def grace_period_rows(result: ChangeResult) -> Iterator[Row]:
     """Yield a row for each workload whose time in the answer includes a long grace period.
 
     Long means more than the default. Nothing is yielded if the user has given --stop-seconds.

@@ -11,7 +11,7 @@ from kschedx.changes.detection.card import outlook_of
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.assessment import IF_HARMLESS
 from kschedx.changes.verdicts.risk import Verdict
-from kschedx.replay.simulate.undecided_pods import passing_unchecked_rules, undecided_pod
+from kschedx.replay.simulate.undecided_pods import undecided_pod, with_lenient_scheduler
 
 
 def answer_outlook(result: ChangeResult) -> str:
@@ -30,16 +30,16 @@ def _describe_if_harmless(result: ChangeResult) -> str:
         # Some pods have stayed Pending only because a scheduling rule could not be checked. Assess
         # the change again with each such rule counting as met, and without the costly extras.
         scenario = replace(
-            result.worst.scenario, control_plane=passing_unchecked_rules(result.plane)
+            result.worst.scenario, control_plane=with_lenient_scheduler(result.plane)
         )
-        options = replace(result.options, samples=False, undo=False, explains=0)
+        options = replace(result.options, samples=False, undo=False, max_explained_losses=0)
         result = assess(scenario, options)
-    elif not result.ends_well:
+    elif not result.is_ok_but_for_doubts:
         return ""
     if risks := result.assessment.risks:
         is_new = not known_risks or known_risks[0].clause != risks[0].clause
         return f"{IF_HARMLESS}, {risks[0].clause}." if is_new else ""
-    is_safe = result.assessment.verdict is Verdict.OK or result.ends_well
+    is_safe = result.assessment.verdict is Verdict.OK or result.is_ok_but_for_doubts
     # If no pod is simulated, the doubt is about all that the change does, and nothing is to add.
     if is_safe and not known_risks and (result.effects or result.summaries):
         return f"{IF_HARMLESS}, {_predict_success(result)}."

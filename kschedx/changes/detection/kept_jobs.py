@@ -8,7 +8,7 @@ time.
 
 from collections.abc import Collection
 
-from kschedx.model.api.workloads.job import NEXT_RUN, Job
+from kschedx.model.api.workloads.job import NEXT_RUN_SUFFIX, Job
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.ownership import Owner, owner_of
 from kschedx.model.snapshot.custom_resources import value_at
@@ -21,11 +21,11 @@ def jobs_in(world: World, namespace: str) -> list[Workload]:
         item
         for owner, item in world.store.workloads.items()
         if owner.kind == Job.kind_name and owner.namespace == namespace
-        if not owner.name.endswith(NEXT_RUN)
+        if not owner.name.endswith(NEXT_RUN_SUFFIX)
     ]
 
 
-def is_kept(job: Workload, world: World, with_new_limits: Collection[Owner]) -> bool:
+def is_job_kept(job: Workload, world: World, with_new_limits: Collection[Owner]) -> bool:
     """Return whether it is known that nothing deletes a Job before the next run.
 
     `with_new_limits` has the CronJobs whose history limits the change sets.

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from kschedx.base.words import inflect, join_few_names, join_names, noun_and_names
-from kschedx.changes.deploy.accounting import short_name
+from kschedx.changes.deploy.accounting import without_api_group
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.model.api.core import Namespace, ServiceAccount
 from kschedx.model.api.meta import Object
@@ -21,9 +21,9 @@ from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.claims import named_claims
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS, requirements_of
-from kschedx.model.snapshot.admission.unread_fields import account_of
+from kschedx.model.snapshot.admission.unread_fields import service_account_of
 from kschedx.model.snapshot.custom_resources import value_at
-from kschedx.model.snapshot.kinds import APPLIED
+from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.apiserver.write import Write
 from kschedx.replay.simulate.controllers.statefulset_claims import (
@@ -31,7 +31,7 @@ from kschedx.replay.simulate.controllers.statefulset_claims import (
     deletes_claims_with_set,
 )
 
-_POD_SOURCES: Final[tuple[type[Object], ...]] = (Pod, CronJob, *APPLIED)
+_POD_SOURCES: Final[tuple[type[Object], ...]] = (Pod, CronJob, *APPLIED_WORKLOADS)
 """The kinds that must have been read to know all that the pods of a namespace require."""
 _INGRESS: Final = "Ingress"
 _KIND_BY_INGRESS_FIELD: Final = {
@@ -48,7 +48,7 @@ def leftover_notes(result: ChangeResult) -> Iterator[str]:
     for command in result.commands:
         end = command.end
         # A write without any object stands for the deletion of an object that was not read.
-        last_writes |= {name: Write(None, None) for name in end.request.deleted_unread}
+        last_writes |= {name: Write(None, None) for name in end.request.deleted_untracked_names}
         last_writes |= {write.name: write for write in end.writes if not write.refusals}
     deletions = {name: write for name, write in last_writes.items() if write.is_deletion}
     deleted_with_pods = (write.old for write in deletions.values() if not write.orphans)
@@ -87,7 +87,7 @@ def _reference_notes(
 def _describe_deleted(names: Sequence[ObjectName]) -> str:
     """Return the name of one object, or words such as "the deleted Secret and Services"."""
     if len(names) == 1:
-        return str(short_name(names[0]))
+        return str(without_api_group(names[0]))
     kinds = Counter(name.kind for name in names)
     return f"the deleted {join_names([inflect(n, kind, f'{kind}s') for kind, n in kinds.items()])}"
 
@@ -123,7 +123,7 @@ def _is_needless(name: ObjectName, result: ChangeResult) -> bool:
         return False
     for item in _pod_sources(namespace, result):
         required = requirements_of(item, after)
-        account = after.get(ServiceAccount, f"{namespace}/{account_of(item, after)}")
+        account = after.get(ServiceAccount, f"{namespace}/{service_account_of(item, after)}")
         required_by_account = (account and requirements_of(account, after)) or ()
         if required is None:  # the input lacks this workload's references
             return False

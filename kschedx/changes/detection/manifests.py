@@ -10,23 +10,23 @@ from collections.abc import Sequence
 
 from kschedx.base.record import replace
 from kschedx.changes.deploy.target import CHANGED
-from kschedx.changes.deploy.writes import put_node
+from kschedx.changes.deploy.writes import put_node_step
 from kschedx.changes.detection.detectors.table import find_issues
-from kschedx.changes.detection.new_pods.already_failing import already_failing
+from kschedx.changes.detection.new_pods.already_failing import find_already_failing
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.new_pods.hooks import hook_issues
-from kschedx.changes.detection.new_pods.phases import result_of_pods
+from kschedx.changes.detection.new_pods.phases import assess_new_pods
 from kschedx.changes.detection.new_pods.preemption import preempting_rollouts
-from kschedx.changes.detection.new_pods.rollouts import of_refused_rollouts, of_unusual_starts
-from kschedx.changes.detection.new_pods.shared_volumes import shared_volumes
-from kschedx.changes.detection.new_pods.taken_room import taken_room
+from kschedx.changes.detection.new_pods.rollouts import refused_rollout_risks, unusual_start_risks
+from kschedx.changes.detection.new_pods.shared_volumes import shared_volume_obstacles
+from kschedx.changes.detection.new_pods.taken_room import taken_room_risks
 from kschedx.changes.detection.new_pods.unknowns import doubts_about_writes, undefined_config_maps
 from kschedx.changes.detection.new_pods.waves import wave_obstacles
 from kschedx.changes.detection.orders import simulate_orders
 from kschedx.changes.detection.refusals.origins import possible_refusals, refusals_in
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
 from kschedx.changes.scenarios.drain.maintenance import SettleNewPods
-from kschedx.changes.scenarios.missing_pods import failure_of
+from kschedx.changes.scenarios.missing_pods import why_workload_failed
 from kschedx.changes.verdicts.risk import Issue
 from kschedx.model.api.node import Node
 from kschedx.replay.simulate.change import Change
@@ -37,47 +37,51 @@ def assess_manifests(analysis: NewPodAnalysis) -> ChangeResult:
     """Return the result for a whole deployment: workloads, other objects, deletions and hooks."""
     applied = analysis.applied
     plan = applied.plan
-    result = with_workloads(analysis)
+    result = assess_workloads(analysis)
     options = replace(result.options, writes=plan.writes, pruned_by=plan.pruned_by)
-    doubts = (*(result.unknowns or ()), *possible_refusals(plan), *doubts_about_writes(plan))
+    doubts = (*(result.manifest_doubts or ()), *possible_refusals(plan), *doubts_about_writes(plan))
     return replace(
         result,
         options=options,
         refusals=(*result.refusals, *refusals_in(plan)),
-        obstacles=(*result.obstacles, *shared_volumes(applied), *wave_obstacles(plan)),
-        already_failing=tuple(already_failing(analysis)) if options.as_it_stands else (),
-        unknowns=(*doubts, *undefined_config_maps(applied)),
-        may_roll_out=[applied.by_name[name].item for name in plan.seem_unchanged],
-        of_parts=(*result.of_parts, *hook_issues(analysis), *_node_issues(analysis)),
+        obstacles=(*result.obstacles, *shared_volume_obstacles(applied), *wave_obstacles(plan)),
+        already_failing=tuple(find_already_failing(analysis))
+        if options.reports_existing_problems
+        else (),
+        manifest_doubts=(*doubts, *undefined_config_maps(applied)),
+        may_roll_out=[applied.targets_by_name[name].item for name in plan.seem_unchanged],
+        issues_of_parts=(*result.issues_of_parts, *hook_issues(analysis), *_node_issues(analysis)),
     )
 
 
-def with_workloads(analysis: NewPodAnalysis) -> ChangeResult:
+def assess_workloads(analysis: NewPodAnalysis) -> ChangeResult:
     """Return the result for the written workloads only: for their new pods and their rollouts."""
     applied = analysis.applied
-    result = result_of_pods(analysis)
+    result = assess_new_pods(analysis)
     issues = [issue for rollout in analysis.rollouts for issue in rollout.issues()]
     issues += preempting_rollouts(analysis)
-    issues += taken_room(analysis)
-    issues += of_refused_rollouts(applied, result.obstacles)
-    issues += of_unusual_starts(applied)
+    issues += taken_room_risks(analysis)
+    issues += refused_rollout_risks(applied, result.obstacles)
+    issues += unusual_start_risks(applied)
     # Some custom resources, such as Argo Workflows, start their pods in stages.
-    if any(change.stages for change in applied.plan.resources):
+    if any(change.stages for change in applied.plan.resource_changes):
         from kschedx.changes.detection.new_pods.stages import stage_issues
 
         issues += stage_issues(analysis)
-    changed = (target.shown for target in applied.targets if target.change == CHANGED)
+    changed = (target.shown_name for target in applied.targets if target.change == CHANGED)
     autoscaled = [target for target in applied.targets if target.scaling and not target.refused]
-    without_new_pods = (target.owner for target in applied.plan.without_new_pods)
+    without_new_pods = (target.owner for target in applied.plan.targets_without_new_pods)
     return replace(
         result,
         options=replace(analysis.options, before=applied.before, autoscaled=autoscaled),
         effects=applied.effects,
         targets=applied.targets,
-        unfinished=[owner for owner in without_new_pods if failure_of(applied.world, owner)],
+        unfinished=[
+            owner for owner in without_new_pods if why_workload_failed(applied.world, owner)
+        ],
         rollouts_to_come={name: name in applied.proved_rollouts for name in changed},
         rolled_out=lambda: applied.rolled_out.world,
-        of_parts=issues,
+        issues_of_parts=issues,
     )
 
 
@@ -91,7 +95,7 @@ def _node_issues(analysis: NewPodAnalysis) -> Sequence[Issue]:
     for write in applied.plan.sync.writes.values():
         is_accepted_update = write.old and not write.refusals
         if is_accepted_update and isinstance(write.new, Node) and write.changes_spec:
-            steps.append(put_node(write.new, write.old))
+            steps.append(put_node_step(write.new, write.old))
     if not steps:
         return ()
     scenario = PlainChange(applied.control_plane, applied.before, Change((*steps, SettleNewPods())))

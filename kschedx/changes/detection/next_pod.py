@@ -27,11 +27,11 @@ from kschedx.model.cluster.start_obstacles import StartObstacle
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.engine.scheduler import Ability
-from kschedx.replay.simulate.autoscaler import model_now, scale_up
+from kschedx.replay.simulate.autoscaler import lazy_autoscaler_model, scale_up
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.controllers.persistent_volumes import bind_immediate_claims
 from kschedx.replay.simulate.other_pods import may_run_on
-from kschedx.replay.simulate.placing import find_ample_node
+from kschedx.replay.simulate.placing import find_node_with_alternatives
 from kschedx.replay.simulate.world import World
 
 _MAX_NODES_ASKED_ABOUT: Final = 30_000
@@ -49,11 +49,11 @@ class ScaleUps:
 
     def __init__(self, world: World) -> None:
         self._world = world
-        self._model = model_now(world)
+        self._model = lazy_autoscaler_model(world)
         self._answers: dict[object, bool | None] = {}
 
     @property
-    def are_used_up(self) -> bool:
+    def is_at_limit(self) -> bool:
         """Whether the limit on questions to the autoscaler is reached."""
         return len(self._answers) * len(self._world.cluster.nodes) >= _MAX_NODES_ASKED_ABOUT
 
@@ -66,7 +66,7 @@ class ScaleUps:
             charge_work(Units.NODE_IN_SCALE_UP * len(self._world.cluster.nodes))
             answer = scale_up(self._world, pod, self._model)
             is_known = answer is not None and not answer.undecided
-            adds = bool(answer and answer.adds and not answer.trouble)
+            adds = bool(answer and answer.adds_node and not answer.trouble)
             self._answers[key] = adds if is_known else None
         return self._answers[key]
 
@@ -179,11 +179,11 @@ class NextPod(Record, dict=True):
             return None
         # First try the cheap tests, which stop at one node that fits.
         if usual_node is None:
-            if find_ample_node(pod, cluster, scheduler, others=0):
+            if find_node_with_alternatives(pod, cluster, scheduler, others=0):
                 return True
         elif (rules := scheduler.rules_if_tried(pod, cluster)) and rules.fits(usual_node):
             return True
-        if self.scale_ups.are_used_up:
+        if self.scale_ups.is_at_limit:
             return None
         # Replay a whole scheduling cycle. Its `winners` are the best nodes that fit.
         decision = self.plane.without_ties.decisions.session([pod], cluster)[pod.key]

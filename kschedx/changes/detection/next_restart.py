@@ -27,12 +27,12 @@ from kschedx.model.api.storage import CSINode, PersistentVolume, PersistentVolum
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.claims import bound_volumes, named_claims
-from kschedx.model.cluster.named_objects import NO_SERVICE_ACCOUNT, names_in
+from kschedx.model.cluster.named_objects import NO_SERVICE_ACCOUNT, names_by_refusal_code
 from kschedx.model.cluster.ownership import Owner, templates_of, workload_kind
 from kschedx.model.cluster.pod_starts import PodStart
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.required_objects import worst_lack
+from kschedx.model.cluster.required_objects import worst_lost_requirement
 from kschedx.model.cluster.start_obstacles import StartObstacle
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.admission.pod_security import SecurityLevel, traits_of
@@ -40,7 +40,7 @@ from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS, requirem
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.controllers.persistent_volumes import bind_immediate_claims
-from kschedx.replay.simulate.controllers.statefulset_claims import claims_of
+from kschedx.replay.simulate.controllers.statefulset_claims import claim_names_of
 from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.other_pods import may_run_on
@@ -94,7 +94,7 @@ class Restart(NextPod):
         cluster = world.cluster.without_pods([self.old.key])
         source = self.source
         from_templates = (
-            claims_of(source, self.old.pod.name) if isinstance(source, Workload) else {}
+            claim_names_of(source, self.old.pod.name) if isinstance(source, Workload) else {}
         )
         for key in _claim_keys(self.old):
             claim = world.snapshot.get(PersistentVolumeClaim, key)
@@ -125,7 +125,7 @@ class Restart(NextPod):
             # The template has changed without replacing this pod, and may have a fault of its own.
             start = PodStart(item, self.pod.pod.spec, stored, world.snapshot)
             return next(iter(start.obstacles()), None)
-        return worst_lack(item, world.snapshot)
+        return worst_lost_requirement(item, world.snapshot)
 
 
 class _NodeChange(NamedTuple):
@@ -189,7 +189,7 @@ class NextRestarts(Record, dict=True):
         removed_kinds = self._removed_kinds.get(namespace, set())
         if not removed_kinds.isdisjoint(CONFIG_KINDS) and requirements_of(source, after) is None:
             return "the input lacks the names of the required ConfigMaps and Secrets"
-        account = names_in(restart.old.pod.spec, source, after)[NO_SERVICE_ACCOUNT]
+        account = names_by_refusal_code(restart.old.pod.spec, source, after)[NO_SERVICE_ACCOUNT]
         if ServiceAccount.kind_name in removed_kinds and account is None:
             return "the input lacks the name of the ServiceAccount"
         level = SecurityLevel.of(namespace, after, self.world.server)
@@ -361,7 +361,7 @@ def _claim_keys(live: LivePod) -> tuple[str, ...]:
     return tuple(f"{live.pod.namespace}/{name}" for name in named_claims(live.pod.spec))
 
 
-def weight_of(pods: Sequence[LivePod]) -> tuple[int, int]:
+def importance_of(pods: Sequence[LivePod]) -> tuple[int, int]:
     """Return a sort key for how much the workload with these pods matters.
 
     The key is the first pod's priority, and then whether that pod has volume claims.

@@ -11,7 +11,7 @@ from typing import Final
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.work import stop_if_out_of_work
 from kschedx.changes.deploy.target import CHANGED, NEW, SAME, Target, changes_only_images
-from kschedx.changes.detection.kept_jobs import is_kept, jobs_in
+from kschedx.changes.detection.kept_jobs import is_job_kept, jobs_in
 from kschedx.changes.detection.next_pod import NextPod, ScaleUps
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
@@ -31,7 +31,7 @@ from kschedx.model.cluster.pod_creation import CreationRefusal
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.quotas import JOBS, QuotaRefusal, job_refusal
 from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.required_objects import worst_lack
+from kschedx.model.cluster.required_objects import worst_lost_requirement
 from kschedx.model.cluster.start_obstacles import StartObstacle
 from kschedx.model.cluster.workload import jobs_of
 from kschedx.model.snapshot.admission.defaults import apply_defaults
@@ -93,7 +93,7 @@ class NextRun(NextPod):
     @cached_property
     def lack(self) -> StartObstacle | None:
         """A ConfigMap, Secret or key that the change takes from the pod; None if there is none."""
-        return worst_lack(self.cron_job, self.world.snapshot)
+        return worst_lost_requirement(self.cron_job, self.world.snapshot)
 
     @cached_property
     def _deleted_jobs(self) -> list[Workload]:
@@ -101,7 +101,7 @@ class NextRun(NextPod):
         if self.keeps_all_jobs:
             return []
         jobs = jobs_in(self.world, self.cron_job.namespace)
-        return [job for job in jobs if not is_kept(job, self.world, self.with_new_limits)]
+        return [job for job in jobs if not is_job_kept(job, self.world, self.with_new_limits)]
 
     @cached_property
     def deleted(self) -> Collection[str]:
@@ -146,7 +146,7 @@ def lacked_room_before(target: Target, before: Snapshot, plane: ControlPlane) ->
     Room means quota, or free resources on a node. The result is False if the change alters more of
     the pod than its images, since it may then be to blame.
     """
-    name = target.shown
+    name = target.shown_name
     stored = before.get(CronJob, f"{name.namespace}/{name.name}")
     if name.kind != CronJob.kind_name or stored is None or stored.spec.suspend:
         return False
@@ -254,7 +254,7 @@ class NextRuns(Record, dict=True):
 
     def _affected_cron_jobs(self) -> list[CronJob]:
         """Return the unchanged CronJobs that are not suspended, and that the change may affect."""
-        written = {target.shown for target in self.targets}
+        written = {target.shown_name for target in self.targets}
         unchanged = []
         for key, cron_job in sorted(self.world.snapshot.all(CronJob).items()):
             stored = self.before.get(CronJob, key)

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.changes.deploy.target import Target
-from kschedx.changes.scenarios.missing_pods import why_missing, why_undecided
+from kschedx.changes.scenarios.missing_pods import why_pods_are_missing, why_undecided
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.ownership import Owner
@@ -81,7 +81,7 @@ class OnDeleteReplacements(Record, dict=True):
         doubts = self.result.world.starts.doubts
         return [(ObjectName(*owner), doubts[owner]) for owner in self.owners if owner in doubts]
 
-    def replaced_pods(self, owner: Owner) -> int:
+    def count_replaced_pods(self, owner: Owner) -> int:
         """Return how many pods of a workload are replaced and Ready in the end."""
         return self._rollout_of(owner).updated
 
@@ -93,7 +93,7 @@ class OnDeleteReplacements(Record, dict=True):
             symptom = "a new pod would stay Pending"
         elif world.refusal_of(owner):
             symptom = "a new pod would be refused"
-        return replace(why_missing(world, owner), symptom=symptom)
+        return replace(why_pods_are_missing(world, owner), symptom=symptom)
 
     def _rollout_of(self, owner: Owner) -> SimulatedRollout:
         """Return the simulated replacement of one workload's pods, seen as a rollout."""

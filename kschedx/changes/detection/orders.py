@@ -25,9 +25,9 @@ from kschedx.model.cluster.ownership import Owner, is_one_per_node
 from kschedx.replay.simulate import chance
 from kschedx.replay.simulate.effect import Effect, combine_across_orders
 from kschedx.replay.simulate.live_pod import LivePod
-from kschedx.replay.simulate.orders import MAX_RUNS, Choices, explore, share_for
+from kschedx.replay.simulate.orders import MAX_RUNS, Choices, explore, work_share_for_cluster
 from kschedx.replay.simulate.other_pods import may_run_on
-from kschedx.replay.simulate.placing import find_ample_node, find_fitting_node
+from kschedx.replay.simulate.placing import find_fitting_node, find_node_with_alternatives
 from kschedx.replay.simulate.pod_limit import exceeds_any_cluster
 from kschedx.replay.simulate.sampling import may_vary, sample_effects
 from kschedx.replay.simulate.scenario import Scenario, Simulated
@@ -53,7 +53,7 @@ def simulate_orders(
 
     `detect` is the function with which the result later finds its risks and doubts.
     """
-    share = _SHARE_OF_ORDERS * share_for(len(scenario.snapshot.all(Node)))
+    share = _SHARE_OF_ORDERS * work_share_for_cluster(len(scenario.snapshot.all(Node)))
     explored = explore(
         scenario.simulate, options.order, share=share, runs_after=_orders_worth_trying
     )
@@ -70,10 +70,10 @@ def simulate_orders(
         result = replace(
             result, runs=[*runs, worse_run], effects=worse_effects, depends_on_times=True
         )
-    return with_writes(result)
+    return with_targets_and_commands(result)
 
 
-def with_writes(result: ChangeResult) -> ChangeResult:
+def with_targets_and_commands(result: ChangeResult) -> ChangeResult:
     """Return `result` with the workloads that its worst run writes, and a script's commands."""
     world = result.world
     if result.looks_ahead:
@@ -85,14 +85,14 @@ def with_writes(result: ChangeResult) -> ChangeResult:
         result = replace(result, targets=targets, start_obstacles=obstacles)
     if (script := as_script_run(result.worst)) is None:
         return result
-    from kschedx.changes.deploy.command_results import CommandResult, flow_of
+    from kschedx.changes.deploy.command_results import CommandResult, describe_script_flow
 
     return replace(
         result,
         commands=[CommandResult(script, position) for position in range(len(script.ends))],
         unfinished=[owner for owner in script.unfinished if owner not in script.rollouts],
         may_roll_out=script.may_roll_out,
-        flow=" ".join(flow_of(script)),
+        flow=" ".join(describe_script_flow(script)),
     )
 
 
@@ -111,7 +111,7 @@ def _orders_worth_trying(first: Simulated) -> int:
 
 
 def _is_in_large_cluster(run: Simulated) -> bool:
-    return len(run.world.initial.cluster.nodes) > chance.MAX_NODES
+    return len(run.world.initial.cluster.nodes) > chance.MAX_NODES_FOR_SAMPLING
 
 
 def _is_large_drain(run: Simulated) -> bool:
@@ -225,9 +225,12 @@ def pods_compete(world: World) -> bool:
         if not any(may_run_on(other.view, its_node) for other in others):
             return False
         # Another pod could have taken the node. That matters only if no node has room left.
-        # `find_ample_node` stops at the first node that fits, but not every scheduler supports it.
+        # `find_node_with_alternatives` stops at the first node that fits, but not every scheduler
+        # supports it.
         arguments = (live.view, world.cluster, world.scheduler)
-        return not (find_ample_node(*arguments, others=0) or find_fitting_node(*arguments))
+        return not (
+            find_node_with_alternatives(*arguments, others=0) or find_fitting_node(*arguments)
+        )
 
     # The replicas of a controller are alike, so one is enough. Pods with an ordinal may differ.
     examples = {live.owner if live.ordinal is None else key: live for key, live in new_pods.items()}

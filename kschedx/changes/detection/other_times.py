@@ -13,7 +13,7 @@ from kschedx.replay.simulate.effect import Effect, combine_across_orders, worst_
 from kschedx.replay.simulate.sampling import Effects
 from kschedx.replay.simulate.scenario import Simulated
 
-OTHER_TIMES: Final = Row(
+OTHER_TIMES_ROW: Final = Row(
     Label.UNSURE, "that happens if pods stop at once, and take twice as long to start as assumed"
 )
 """The row for an answer whose risk appears only in that second simulation."""
@@ -27,7 +27,10 @@ def with_other_times(run: Simulated, effects: Effects) -> tuple[Simulated, Effec
     """
     if not (run.succeeds and any(map(_has_recovered_in_time, effects))):
         return None
-    if any(effect.is_short or (effect.is_serious and effect.before > 1) for effect in effects):
+    if any(
+        effect.ends_with_fewer_pods or (effect.is_serious and effect.before > 1)
+        for effect in effects
+    ):
         return None  # the change is unsafe already
     if (scenario := run.scenario.with_other_times()) is None:
         return None

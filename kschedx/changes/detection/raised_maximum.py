@@ -24,7 +24,7 @@ _MAX_PODS: Final = 200
 """Maximum number of added pods to simulate. One sentence is not worth a longer simulation."""
 
 
-def at_raised_maximum(result: ChangeResult, run: SimulatedScript) -> str:
+def describe_raised_maximum(result: ChangeResult, run: SimulatedScript) -> str:
     """Return a sentence on whether all workloads with a raised maximum could reach it at once.
 
     The result is empty if no maximum is raised, or if the change has a risk or a doubt. Pods that

@@ -68,9 +68,9 @@ class AssessmentOptions(Record):
     """The tool that deletes each object which the manifests no longer have."""
     autoscaled: Sequence[Target] = ()
     """The written workloads for which the reaction of their autoscalers is known already."""
-    explains: int = 3
+    max_explained_losses: int = 3
     """For how many workloads that lose pods the cause is found. Each replays the scheduler."""
-    as_it_stands: bool = False
+    reports_existing_problems: bool = False
     """Whether to also report the problems that a written object had before the change."""
     suspected: Collection[ObjectName] = ()
     """The workloads whose disruption budgets are tested although the workloads do not change.
@@ -128,7 +128,7 @@ class ChangeResult(Record, dict=True):
     """The workloads whose new pods evict others."""
     already_failing: Sequence[RiskOrigin] = ()
     """The workloads of the manifests whose pods fail before the change."""
-    unknowns: Sequence[Doubt] | None = None
+    manifest_doubts: Sequence[Doubt] | None = None
     """The doubts about each object of the manifests.
 
     It is None for any other change, whose doubts are read from the simulation itself.
@@ -139,7 +139,7 @@ class ChangeResult(Record, dict=True):
     """The workloads whose rollouts are not in the runs, and whether each is proved to complete."""
     rolled_out: Callable[[], World] | None = None
     """A function that simulates those rollouts, and returns the cluster after them."""
-    of_parts: Sequence[Issue] = ()
+    issues_of_parts: Sequence[Issue] = ()
     """The risks and doubts of the parts that are simulated on their own, such as hooks."""
     notes: Sequence[str] = ()
     without_room_anyway: Collection[ObjectName] = ()
@@ -190,7 +190,7 @@ class ChangeResult(Record, dict=True):
     @cached_property
     def doubted_starts(self) -> Sequence[tuple[ObjectName, StartObstacle]]:
         """The workloads whose pods start in the simulation, but may not in the real cluster."""
-        doubts = self.world.starts.doubts if self.unknowns is None else {}
+        doubts = self.world.starts.doubts if self.manifest_doubts is None else {}
         return [(ObjectName(*owner), obstacle) for owner, obstacle in doubts.items()]
 
     @cached_property
@@ -224,7 +224,7 @@ class ChangeResult(Record, dict=True):
             return None
         # Leave out the workloads that get new pods, because the start of those is tested anyway.
         with_new_pods = set(self.replacements.owners)
-        if self.unknowns is not None:  # the change consists of manifests
+        if self.manifest_doubts is not None:  # the change consists of manifests
             with_new_pods.update(target.owner for target in self.targets if target.change != SAME)
         return NextRestarts(self.world, self.plane, self.before, with_new_pods)
 
@@ -232,7 +232,7 @@ class ChangeResult(Record, dict=True):
     def replacements(self) -> OnDeleteReplacements:
         """The test of the pods that get a new template only when somebody deletes them."""
         # For manifests, each rollout is simulated on its own, and that includes these deletions.
-        is_simulated_here = self.looks_ahead and self.unknowns is None
+        is_simulated_here = self.looks_ahead and self.manifest_doubts is None
         return OnDeleteReplacements(self.worst, self.targets if is_simulated_here else ())
 
     @cached_property
@@ -245,26 +245,28 @@ class ChangeResult(Record, dict=True):
         )
 
     @cached_property
-    def lacking_pods(self) -> Collection[ObjectName]:
+    def workloads_lacking_pods(self) -> Collection[ObjectName]:
         """The workloads that do not get their pods, now or after a restart."""
         unfinished = (owner for owner, run in rollouts_in(self.worst).items() if not run.complete)
         failing_restarts = self.restarts.failing if self.restarts else ()
         owners = (*unfinished, *failing_restarts, *self.replacements.failing)
         names = {ObjectName(*owner) for owner in owners}
         names.update(name for name, obstacle in self.start_obstacles if obstacle.is_certain)
-        in_parts = ((issue.topic, issue.origin) for issue in self.of_parts)
+        in_parts = ((issue.topic, issue.origin) for issue in self.issues_of_parts)
         for topic, origin in (*self.refusals, *self.obstacles, *in_parts):
-            if origin and (topic.stops_pods or topic.stops_starts):
+            if origin and (topic.prevents_scheduling or topic.prevents_container_start):
                 names.add(origin.object)
         return names
 
     @property
-    def ends_well(self) -> bool:
+    def is_ok_but_for_doubts(self) -> bool:
         """Whether only doubts keep the change from being OK: in the simulation, it completes."""
-        completes = self.worst.succeeds and not any(effect.is_short for effect in self.effects)
+        completes = self.worst.succeeds and not any(
+            effect.ends_with_fewer_pods for effect in self.effects
+        )
         return completes and self.assessment.verdict is Verdict.NOT_CHECKED
 
-    def run_with(self, risk: Risk) -> Simulated:
+    def worst_run_for(self, risk: Risk) -> Simulated:
         """Return the run in which the workload of a risk fares worst."""
         if (effect := risk.effect) is None:
             return self.worst

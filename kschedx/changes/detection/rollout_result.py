@@ -11,7 +11,7 @@ from kschedx.base.record import Record, replace
 from kschedx.changes.detection.card import card_rows
 from kschedx.changes.detection.orders import simulate_orders
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult, Detector
-from kschedx.changes.detection.suspects import STRATEGY, of_diagnosis
+from kschedx.changes.detection.suspects import STRATEGY, fields_for_diagnosis
 from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome, RolloutRun
 from kschedx.changes.scenarios.summary import Summary
@@ -88,7 +88,7 @@ class RolloutResult(Record):
     @property
     def needs_recovery(self) -> bool:
         """Whether the rollout stops only if pods that are not Ready now do not recover."""
-        return bool(self.analysis.worst.doubted_pods)
+        return bool(self.analysis.worst.pods_assumed_not_to_recover)
 
     @property
     def waits_outside(self) -> bool:
@@ -105,8 +105,10 @@ class RolloutResult(Record):
         stuck = self.analysis.stuck
         # If other pods ("thieves") have taken the room that the rollout freed, those are at fault,
         # and not the pod template.
-        pending = None if stuck.run.thieves else stuck.pending
-        template_fields = of_diagnosis(pending.diagnosis, pending.evidence) if pending else ()
+        pending = None if stuck.run.thieves else stuck.pending_investigation
+        template_fields = (
+            fields_for_diagnosis(pending.diagnosis, pending.evidence) if pending else ()
+        )
         if source := template_source_of(item):  # the template is in another workload
             holder = ObjectName(*source)
             template_fields = tuple(

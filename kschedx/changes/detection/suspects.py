@@ -41,7 +41,7 @@ def in_pod(*path: str | int | Where) -> SuspectField:
     return SuspectField(path, in_pod=True)
 
 
-def at(*paths: str) -> tuple[SuspectField, ...]:
+def fields_at(*paths: str) -> tuple[SuspectField, ...]:
     """Name manifest fields, such as "spec.strategy.type", as possible causes.
 
     Anything in square brackets is dropped from a path.
@@ -49,7 +49,7 @@ def at(*paths: str) -> tuple[SuspectField, ...]:
     return tuple(SuspectField(tuple(re.sub(r"\[[^]]*\]", "", path).split("."))) for path in paths)
 
 
-STRATEGY: Final = at(
+STRATEGY: Final = fields_at(
     *(
         f"spec.{strategy}.{field}"
         for strategy in ("updateStrategy", "rolloutStrategy.rollingUpdateConfiguration")
@@ -63,7 +63,7 @@ STRATEGY: Final = at(
     ),
 )
 """The fields of the update strategy, in all kinds of workloads."""
-BUDGET_LIMIT: Final = at("spec.maxUnavailable", "spec.minAvailable")
+BUDGET_LIMIT: Final = fields_at("spec.maxUnavailable", "spec.minAvailable")
 PRIORITY_CLASS: Final = (in_pod("priorityClassName"),)
 
 
@@ -74,7 +74,7 @@ _FREE_TEXT: Final = frozenset(
 """The fields that can hold anything, such as credentials. Their values are not quoted."""
 
 
-def of_invalid(refused: InvalidField) -> tuple[SuspectField, ...]:
+def fields_for_invalid(refused: InvalidField) -> tuple[SuspectField, ...]:
     """Return a field that the API server refuses, followed by its parents.
 
     The parents are needed if the manifest lacks the field, because removing it is what is refused.
@@ -94,7 +94,7 @@ def of_invalid(refused: InvalidField) -> tuple[SuspectField, ...]:
     return tuple(suspects)
 
 
-def replicas(count: int) -> tuple[SuspectField, ...]:
+def replica_fields(count: int) -> tuple[SuspectField, ...]:
     """Return `spec.replicas` and `spec.parallelism` as fields to blame for the number of pods.
 
     A field is blamed only if its value is `count`. If it differs, an autoscaler has overridden it.
@@ -105,7 +105,7 @@ def replicas(count: int) -> tuple[SuspectField, ...]:
     )
 
 
-def request(spec: PodSpec, resource: str, side: str = "requests") -> Iterator[SuspectField]:
+def request_fields(spec: PodSpec, resource: str, side: str = "requests") -> Iterator[SuspectField]:
     """Yield the fields that set a pod's request or limit for a resource.
 
     They are the pod-level field, and those of the container with the largest amount. `side` is
@@ -117,17 +117,17 @@ def request(spec: PodSpec, resource: str, side: str = "requests") -> Iterator[Su
         for container in (*spec.containers, *spec.init_containers)
     }
     if any(amounts.values()):
-        yield from of_container(max(amounts, key=amounts.__getitem__), resource, side)
+        yield from container_resource_fields(max(amounts, key=amounts.__getitem__), resource, side)
 
 
-def of_container(name: str, resource: str, side: str) -> Iterator[SuspectField]:
+def container_resource_fields(name: str, resource: str, side: str) -> Iterator[SuspectField]:
     """Yield the fields that set a container's request or limit for a resource."""
     for key in (side, "limits"):  # a limit is also the default of its request
         for group in ("containers", "initContainers"):
             yield in_pod(group, Where(("name",), name), "resources", key, resource)
 
 
-def of_obstacle(obstacle: StartObstacle) -> tuple[SuspectField, ...]:
+def fields_for_obstacle(obstacle: StartObstacle) -> tuple[SuspectField, ...]:
     """Return the fields that may hold what keeps a pod from starting."""
     if required := obstacle.requirement:
         # A ConfigMap or Secret can be named by one variable, by `envFrom` or by a volume.
@@ -152,16 +152,16 @@ def of_obstacle(obstacle: StartObstacle) -> tuple[SuspectField, ...]:
     return (in_pod(*obstacle.path), in_pod(obstacle.path[0])) if obstacle.path else ()
 
 
-def claim_name(claim: str) -> Iterator[SuspectField]:
+def claim_name_fields(claim: str) -> Iterator[SuspectField]:
     """Yield the field with which a pod uses the claim "namespace/name"."""
     name = claim.rpartition("/")[2]
     yield in_pod("volumes", "persistentVolumeClaim", Where(("claimName",), name), "claimName")
 
 
-def of_refusal(refusal: CreationRefusal) -> tuple[SuspectField, ...]:
+def fields_for_refusal(refusal: CreationRefusal) -> tuple[SuspectField, ...]:
     """Return the fields that make the API server reject a pod for a reason other than a quota."""
     if isinstance(refusal, ResourceRefusal):
-        return tuple(of_container(refusal.container, refusal.resource, refusal.side))
+        return tuple(container_resource_fields(refusal.container, refusal.resource, refusal.side))
     return _FIELDS_BY_REFUSAL_CODE.get(refusal.code, ())
 
 
@@ -172,15 +172,15 @@ _FIELDS_BY_REFUSAL_CODE: Final = {
 }
 
 
-def of_quota(spec: PodSpec, resource: str) -> tuple[SuspectField, ...]:
+def fields_for_quota(spec: PodSpec, resource: str) -> tuple[SuspectField, ...]:
     """Return the fields that use a resource of a quota, such as "limits.cpu"."""
     side = "limits" if resource.startswith("limits.") else "requests"
-    return tuple(request(spec, resource.removeprefix(f"{side}."), side))
+    return tuple(request_fields(spec, resource.removeprefix(f"{side}."), side))
 
 
-def of_diagnosis(diagnosis: Diagnosis, evidence: Evidence) -> tuple[SuspectField, ...]:
+def fields_for_diagnosis(diagnosis: Diagnosis, evidence: Evidence) -> tuple[SuspectField, ...]:
     """Return the manifest fields that keep a pod from getting a node; empty if none is to blame."""
-    find = BY_DIAGNOSIS.get(diagnosis.code)
+    find = FINDER_BY_DIAGNOSIS.get(diagnosis.code)
     return (*dict.fromkeys(find(evidence) if find else ()), *oversized_requests(evidence))
 
 
@@ -190,12 +190,12 @@ def oversized_requests(evidence: Evidence) -> Iterator[SuspectField]:
     too_small = Counter(cause.resource for cause in causes if cause.requested > cause.allocatable)
     for resource, nodes in too_small.items():
         if nodes == len(evidence.cluster.nodes):
-            yield from request(evidence.pod.spec, resource)
+            yield from request_fields(evidence.pod.spec, resource)
 
 
-def of_gang(codes: Iterable[str]) -> tuple[SuspectField, ...]:
+def fields_for_gang(codes: Iterable[str]) -> tuple[SuspectField, ...]:
     """Return the fields that keep a Volcano job waiting. `codes` are the reasons why it waits."""
-    return at(*(_FIELD_BY_GANG_CODE[code] for code in codes if code in _FIELD_BY_GANG_CODE))
+    return fields_at(*(_FIELD_BY_GANG_CODE[code] for code in codes if code in _FIELD_BY_GANG_CODE))
 
 
 _FIELD_BY_GANG_CODE: Final = {
@@ -212,7 +212,7 @@ def _blame_requests(evidence: Evidence) -> Iterator[SuspectField]:
     """
     shortage = evidence.shortage
     if shortage is not None and not shortage.others and shortage.resource != PODS:
-        yield from request(evidence.pod.spec, shortage.resource)
+        yield from request_fields(evidence.pod.spec, shortage.resource)
 
 
 def _blame_node_rules(evidence: Evidence) -> Iterator[SuspectField]:
@@ -298,7 +298,7 @@ def _blame_claims(evidence: Evidence, *field: str) -> Iterator[SuspectField]:
             yield SuspectField(("spec", *field), object=item)
             yield SuspectField(("spec", "volumeClaimTemplates", template, "spec", *field))
             yield in_pod("volumes", *ephemeral, "volumeClaimTemplate", "spec", *field)
-        yield from claim_name(claim)
+        yield from claim_name_fields(claim)
         yield SuspectField(("spec", "volumeClaimTemplates", template, "metadata", "name"))
         yield in_pod("volumes", *ephemeral)
 
@@ -307,7 +307,7 @@ def _blame_devices(evidence: Evidence) -> Iterator[SuspectField]:
     """Yield the pod's device claims, and its extended resources, which devices may provide."""
     yield in_pod("resourceClaims")
     for resource in sorted(name for name in evidence.attempt.pod.spec_requests if "/" in name):
-        yield from request(evidence.pod.spec, resource)
+        yield from request_fields(evidence.pod.spec, resource)
 
 
 def _blame_scheduling_group(_: Evidence) -> Iterator[SuspectField]:
@@ -395,5 +395,5 @@ _FINDERS: Final[Mapping[Callable[[Evidence], Iterator[SuspectField]], tuple[str,
     _always_blame("schedulerName"): ("unknown-scheduler", "other-scheduler"),
 }
 """Each function that finds the fields at fault, with the codes of the diagnoses that it serves."""
-BY_DIAGNOSIS: Final = {code: find for find, codes in _FINDERS.items() for code in codes}
+FINDER_BY_DIAGNOSIS: Final = {code: find for find, codes in _FINDERS.items() for code in codes}
 """The function that finds the fields at fault, by the code of a diagnosis."""

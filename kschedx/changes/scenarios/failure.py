@@ -16,10 +16,14 @@ from kschedx.model.cluster.ownership import Owner, is_one_per_node
 from kschedx.replay.simulate.change import Change
 from kschedx.replay.simulate.conditions import Conditions
 from kschedx.replay.simulate.effect import Effect, Range, harmed_effects, worst_first
-from kschedx.replay.simulate.effect_reader import active_pods_of, budgets_left_broken, owner_in
+from kschedx.replay.simulate.effect_reader import (
+    active_pods_of,
+    budgets_left_broken,
+    workload_of_event,
+)
 from kschedx.replay.simulate.failure import FailNodes
 from kschedx.replay.simulate.live_pod import LivePod
-from kschedx.replay.simulate.new_pod_doubts import doubt_new_pods
+from kschedx.replay.simulate.new_pod_doubts import mark_uncertain_new_pods
 from kschedx.replay.simulate.orders import Choices
 from kschedx.replay.simulate.other_pods import set_aside_undecided
 from kschedx.replay.simulate.placing import find_fitting_node
@@ -47,7 +51,9 @@ class Failure(Scenario):
         world = result.world
         # Real replacements may fare worse than simulated ones. Unrelated Pending pods, however,
         # should not make the result unknown.
-        doubt_new_pods(world, (event.workload for event in world.events if event.code == "ready"))
+        mark_uncertain_new_pods(
+            world, (event.workload for event in world.events if event.code == "ready")
+        )
         set_aside_undecided(world)
         return SimulatedFailure(self, result)
 
@@ -68,7 +74,7 @@ class SimulatedFailure(Record, dict=True):
         lost_daemons: Counter[Owner] = Counter()
         for event in self.world.events:
             if event.code == "node-failed" and event.pod.ready and is_one_per_node(event.pod.pod):
-                lost_daemons[owner_in(event)] += 1
+                lost_daemons[workload_of_event(event)] += 1
         effects = (
             _without_lost_daemons(effect, lost_daemons[effect.owner])
             for effect in self.result.effects
@@ -82,7 +88,7 @@ class SimulatedFailure(Record, dict=True):
         evicts none of them. The real controller taints one or two nodes before it stops.
         """
         world = self.world
-        if not (world.never_tainted and effect.is_short):
+        if not (world.why_no_eviction and effect.ends_with_fewer_pods):
             return effect
         if all(map(world.is_dead, world.cluster.nodes)):
             return effect
@@ -101,12 +107,14 @@ class SimulatedFailure(Record, dict=True):
         if not may_get_node:
             return effect
         pods_by_node = Counter(live.node for live in replaceable)
-        on_two_fullest_nodes = sum(sorted(pods_by_node[name] for name in world.never_tainted)[-2:])
+        on_two_fullest_nodes = sum(
+            sorted(pods_by_node[name] for name in world.why_no_eviction)[-2:]
+        )
         best_case = min(effect.after.max + on_two_fullest_nodes, effect.wanted)
         return replace(effect, after=Range(effect.after.min, best_case))
 
     @property
-    def down(self) -> list[Effect]:
+    def down_workloads(self) -> list[Effect]:
         """The workloads that are known to end with no Ready pod."""
         return [effect for effect in self.effects if effect.ends_down and not effect.not_checked]
 
@@ -120,19 +128,19 @@ class SimulatedFailure(Record, dict=True):
     def succeeds(self) -> bool:
         """Whether the simulation ends, and all workloads and the control plane survive."""
         return self.world.settled and not (
-            self.down or self.below_budget or self.world.stopped_because
+            self.down_workloads or self.below_budget or self.world.stopped_because
         )
 
     @property
     def fails_in_any_order(self) -> bool:
         """Whether a failing workload has no Pending pod, so that no placement could help it."""
-        failing = *(effect.owner for effect in self.down), *self.below_budget
+        failing = *(effect.owner for effect in self.down_workloads), *self.below_budget
         return any(
             all(live.node for live in active_pods_of(owner, self.world.store)) for owner in failing
         )
 
     @property
-    def held_pods(self) -> list[LivePod]:
+    def pods_blocking_replacements(self) -> list[LivePod]:
         """The terminating pods on failed nodes that keep their replacements from running.
 
         Such a pod still has its volume, or the name that its replacement needs in a StatefulSet.

@@ -12,7 +12,7 @@ from kschedx.base.words import format_count, inflect, join_all, noun_and_names
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod, PodStatus
 from kschedx.model.api.policy import ResourceQuota
-from kschedx.model.api.quantity import CPU, MEMORY, show
+from kschedx.model.api.quantity import CPU, MEMORY, show_amount
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.ownership import is_one_per_node
 from kschedx.model.cluster.pod_view import PodView
@@ -30,7 +30,7 @@ _MAX_PLACED: Final = 5
 """The limit in place of `_MAX_COUNTED` if each pod needs its own replay of the scheduler."""
 
 
-def room_rows(world: World, live: LivePod) -> Iterator[Row]:
+def remaining_room_rows(world: World, live: LivePod) -> Iterator[Row]:
     """Yield rows on how many more pods like `live` would get a node, without preemption."""
     scheduler = world.scheduler
     cluster = world.cluster
@@ -133,7 +133,7 @@ def _room_beside_daemons(world: World, live: LivePod) -> Iterator[Row]:
         where = inflect(len(nodes), "its node", "at least one of its nodes")
         yield Row(Label.ROOM, f"no free {' or '.join(used_up)} on {where}", is_replayed=True)
     elif least_free:
-        amounts = [f"{show(name, free)} {name}" for name, free in least_free.items()]
+        amounts = [f"{show_amount(name, free)} {name}" for name, free in least_free.items()]
         where = inflect(len(nodes), "its node", "each of its nodes")
         yield Row(Label.ROOM, f"at least {join_all(amounts)} free on {where}", is_replayed=True)
 

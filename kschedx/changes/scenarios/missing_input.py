@@ -10,7 +10,7 @@ from typing import Final
 
 from kschedx.base.words import join_few_names
 from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.missing_facts import unseen_pods
+from kschedx.model.cluster.missing_facts import describe_unseen_pods
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.cause import SnapshotLacks
 from kschedx.replay.simulate.new_pod_doubts import missing_facts_of
@@ -24,10 +24,10 @@ SAVE_ALL_PODS: Final = Row(
 )
 
 
-def saving_rows(snapshot: Snapshot, *kinds: str) -> tuple[Row, ...]:
+def how_to_save_rows(snapshot: Snapshot, *kinds: str) -> tuple[Row, ...]:
     """Return one row on how to get the objects of these kinds; none if no kind can be saved."""
     from kschedx.diagnosis.explain.diagnoses.scheduler.undecided import resources_to_save
-    from kschedx.model.cluster.printed_commands import saving_command
+    from kschedx.model.cluster.printed_commands import save_objects_command
 
     # `unread` has the kinds that the cluster was asked for in vain. Saving them would fail too.
     if forbidden := sorted(snapshot.unread.intersection(kinds)):
@@ -37,17 +37,17 @@ def saving_rows(snapshot: Snapshot, *kinds: str) -> tuple[Row, ...]:
     if not resources:
         return ()
     text = "save the missing objects, and read them with another -f more.json"
-    return (Row(Label.CHECK, text, (saving_command(resources),)),)
+    return (Row(Label.CHECK, text, (save_objects_command(resources),)),)
 
 
-def input_rows(world: World, key: str) -> tuple[Row, ...]:
+def missing_input_rows(world: World, key: str) -> tuple[Row, ...]:
     """Return the rows on how to get the input that would decide an undecided pod or workload.
 
     `key` names that pod or workload in `World.not_checked`, whose values are the reasons.
     """
-    if world.not_checked[key] == unseen_pods(world.snapshot):
+    if world.not_checked[key] == describe_unseen_pods(world.snapshot):
         return (SAVE_ALL_PODS,)
-    return saving_rows(world.snapshot, *_unread_kinds(world, key))
+    return how_to_save_rows(world.snapshot, *_unread_kinds(world, key))
 
 
 def _unread_kinds(world: World, key: str) -> Iterator[str]:

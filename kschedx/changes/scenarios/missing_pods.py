@@ -9,8 +9,8 @@ from collections.abc import Iterable
 
 from kschedx.base.record import replace
 from kschedx.changes.scenarios.pending_pod import evidence_with_autoscaler, pending_summary
-from kschedx.changes.scenarios.pods import state_on_node, why_not_removed
-from kschedx.changes.scenarios.summary import ENDLESS, Summary
+from kschedx.changes.scenarios.pods import describe_unready_pod, why_not_removed
+from kschedx.changes.scenarios.summary import ENDLESS_SUMMARY, Summary
 from kschedx.diagnosis.rows.refusals import refusal_reason, refusal_rows
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.cluster.claims import (
@@ -24,24 +24,24 @@ from kschedx.replay.simulate.controllers.facts import Basis
 from kschedx.replay.simulate.controllers.kinds import controller_of
 from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.live_pod import LivePod
-from kschedx.replay.simulate.pod_limit import room_if_too_small
+from kschedx.replay.simulate.pod_limit import capacity_if_too_small
 from kschedx.replay.simulate.world import World
 
 
-def why_missing(world: World, owner: Owner, new_pod: str = "") -> Summary:
+def why_pods_are_missing(world: World, owner: Owner, new_pod: str = "") -> Summary:
     """Return why a workload lacks Ready pods. The summary is empty if nothing shows why.
 
     `new_pod` is what to call a pod with a generated name, such as "its new pod".
     """
-    if failure := world.stopped_because or failure_of(world, owner):
+    if failure := world.stopped_because or why_workload_failed(world, owner):
         return Summary(failure)
     pods = active_pods_of(owner, world.store)
     for live in pods:
         # The pod is on a failed node, and the node controller does not evict it.
-        if why := world.never_tainted.get(live.node):
+        if why := world.why_no_eviction.get(live.node):
             return Summary(why)
     if pending := _pods_without_node(world, owner):
-        return why_no_place(world, pending[0], new_pod)
+        return why_pod_stays_pending(world, pending[0], new_pod)
     if refusal := world.refusal_of(owner):
         rows = tuple(refusal_rows(refusal))
         name = new_pod or f"a new pod of {owner}"
@@ -52,14 +52,14 @@ def why_missing(world: World, owner: Owner, new_pod: str = "") -> Summary:
         return summary
     if unready:
         first = unready[0]
-        return Summary(f"{pod_name(world, first, new_pod)} {state_on_node(first, world)}")
+        return Summary(f"{pod_name(world, first, new_pod)} {describe_unready_pod(first, world)}")
     return _why_too_many(world, owner)
 
 
 def _why_not_started(world: World, unready: Iterable[LivePod], new_pod: str) -> Summary | None:
     """Return why one of the new pods among `unready` cannot start on its node; else None."""
     for live in unready:
-        if world.initial.has(live):
+        if world.initial.has_pod(live):
             continue
         if obstacle := world.cannot_start.get(live.uid):
             symptom = f"{pod_name(world, live, new_pod)} {obstacle.predicate}"
@@ -75,7 +75,7 @@ def _why_still_terminating(world: World, owner: Owner) -> Summary | None:
     for live in world.store.pods_of_workload(owner):
         if live.terminating and not live.terminal:
             # If no working node can reach its volume, removing the pod would not help either.
-            lost_volume = unreachable_volume(world, owner) if world.failed_nodes else ""
+            lost_volume = describe_unreachable_volume(world, owner) if world.failed_nodes else ""
             return Summary(lost_volume or f"pod {live.key} {why_not_removed(world, live)}")
     return None
 
@@ -85,14 +85,14 @@ def _why_too_many(world: World, owner: Owner) -> Summary:
 
     The summary is empty unless even empty nodes would be too small for it.
     """
-    room = room_if_too_small(world, owner)
+    room = capacity_if_too_small(world, owner)
     if room is None:
         return Summary()
     clause = too_little_room_clause(room, world.store.workloads[owner].desired_pods)
     return Summary(clause, symptom="not all of its pods get a node")
 
 
-def unreachable_volume(world: World, owner: Owner) -> str:
+def describe_unreachable_volume(world: World, owner: Owner) -> str:
     """Return a clause on a workload's volume that no working node can reach; else ""."""
     working_node_labels = [
         node.labels for name, node in world.cluster.nodes.items() if not world.is_dead(name)
@@ -113,7 +113,7 @@ def unreachable_volume(world: World, owner: Owner) -> str:
     return ""
 
 
-def failure_of(world: World, owner: Owner) -> str:
+def why_workload_failed(world: World, owner: Owner) -> str:
     """Return why a workload has failed for good, as a Job can; empty if it has not."""
     return controller_of(world, owner).failure if owner in world.store.workloads else ""
 
@@ -126,10 +126,10 @@ def has_unknown_roles(world: World, owner: Owner) -> bool:
 def why_undecided(world: World, owner: Owner) -> str:
     """Return why it is not known whether a workload gets its missing pods; empty if it is known."""
     if not world.settled:
-        return ENDLESS.cause
+        return ENDLESS_SUMMARY.cause
     missing = [live for live in active_pods_of(owner, world.store) if not live.ready]
     if not missing and world.count_unsimulated_pods(owner):
-        if room_if_too_small(world, owner) is not None:
+        if capacity_if_too_small(world, owner) is not None:
             return ""  # it is certain that the other pods do not all fit
         return f"only some pods of {owner} were simulated"
     return next(filter(None, (world.not_checked.get(live.key) for live in missing)), "")
@@ -143,7 +143,7 @@ def too_little_room_clause(room: int, wanted: int) -> str:
 def _pods_without_node(world: World, owner: Owner) -> list[LivePod]:
     """Return the workload's pods without a node, the new ones first."""
     pods = (live for live in active_pods_of(owner, world.store) if not live.node)
-    return sorted(pods, key=world.initial.has)
+    return sorted(pods, key=world.initial.has_pod)
 
 
 def pod_name(world: World, live: LivePod, generated: str = "") -> str:
@@ -152,7 +152,7 @@ def pod_name(world: World, live: LivePod, generated: str = "") -> str:
     A name that the simulation has generated would mean nothing to the user. Such a pod is called
     `generated`, or else is named by its workload.
     """
-    if world.initial.has(live) or live.owner is None:
+    if world.initial.has_pod(live) or live.owner is None:
         return f"pod {live.key}"
     # A new pod with a predictable name, as in a StatefulSet.
     if live.ordinal is not None or live.key in world.initial.store.pods:
@@ -160,7 +160,7 @@ def pod_name(world: World, live: LivePod, generated: str = "") -> str:
     return generated or f"a new pod of {world.store.workload_of(live)}"
 
 
-def why_no_place(world: World, live: LivePod, new_pod: str = "") -> Summary:
+def why_pod_stays_pending(world: World, live: LivePod, new_pod: str = "") -> Summary:
     """Return why a pod is Pending at the end of a simulation.
 
     `new_pod` is what to call the pod if its name is generated.
@@ -170,7 +170,7 @@ def why_no_place(world: World, live: LivePod, new_pod: str = "") -> Summary:
     budgets = evidence.snapshot.all(PodDisruptionBudget)
     cluster = evidence.cluster.without_objects(PodDisruptionBudget, list(budgets))
     return pending_summary(
-        replace(evidence, cluster=cluster, before=world.initial.cluster),
+        replace(evidence, cluster=cluster, cluster_before=world.initial.cluster),
         pod_name(world, live, new_pod),
         world.initial.cluster,
     )

@@ -17,7 +17,7 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.autoscalers.scale_up import ScaleUp
-from kschedx.replay.simulate.autoscaler import cluster_now, scale_up
+from kschedx.replay.simulate.autoscaler import current_cluster_view, scale_up
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
 
@@ -30,9 +30,9 @@ The verdict of a simulation must also say where it stops, and which workloads wo
 
 def evidence_of(world: World, live: LivePod) -> Evidence:
     """Replay the scheduler for a pod that is Pending at the end of a simulation."""
-    cluster = cluster_now(world)
+    cluster = current_cluster_view(world)
     workloads = dict(world.store.workloads)
-    if live.owner in workloads and world.initial.has(live):
+    if live.owner in workloads and world.initial.has_pod(live):
         # An old pod was not made from the template that the simulation has written.
         del workloads[live.owner]
     # Diagnoses look up the workloads, including the ReplicaSets that the simulation has created.
@@ -42,7 +42,7 @@ def evidence_of(world: World, live: LivePod) -> Evidence:
     return evidence_without_autoscaler(scheduler, live.view.pod, cluster)
 
 
-def with_old_pods(evidence: Evidence, world: World) -> Evidence:
+def with_rollout_deadlock(evidence: Evidence, world: World) -> Evidence:
     """Add to the evidence whether only the old pods of its own rollout are in the pod's way.
 
     Return the evidence unchanged if the pod fits a node, or is not rejected by the nodes.
@@ -58,7 +58,7 @@ def with_old_pods(evidence: Evidence, world: World) -> Evidence:
 def evidence_with_autoscaler(world: World, live: LivePod) -> Evidence:
     """Like `evidence_of`, with the reason why the autoscaler adds no node for the pod."""
     evidence = with_autoscaler(evidence_of(world, live), world)
-    return replace(evidence, planned=not world.initial.has(live))
+    return replace(evidence, planned=not world.initial.has_pod(live))
 
 
 def with_autoscaler(evidence: Evidence, world: World) -> Evidence:
@@ -67,7 +67,7 @@ def with_autoscaler(evidence: Evidence, world: World) -> Evidence:
     Return the evidence unchanged if the autoscaler has no answer, or adds a node that will work.
     """
     answer = scale_up(world, evidence.pod)
-    if answer is None or (answer.adds and not answer.trouble):
+    if answer is None or (answer.adds_node and not answer.trouble):
         return evidence
 
     # A diagnosis may also ask about another pod, such as a changed copy of this one.
@@ -83,7 +83,7 @@ def pending_summary(evidence: Evidence, name: str, today: ClusterView | None = N
     `today` is the cluster before the simulation. If it is given, a row about something that has
     changed since begins with "by then".
     """
-    from kschedx.diagnosis.explain.diagnoses.capacity.lacks_room import too_little
+    from kschedx.diagnosis.explain.diagnoses.capacity.lacks_room import describe_shortage
     from kschedx.diagnosis.explain.diagnoses.table import diagnose
     from kschedx.diagnosis.explain.investigation import Investigation
 
@@ -105,7 +105,7 @@ def pending_summary(evidence: Evidence, name: str, today: ClusterView | None = N
     shortage = evidence.shortage
     reason = investigation.reason
     if shortage is not None and shortage.others and len(reason.split()) > _MAX_REASON_WORDS:
-        short_reason = f"the nodes that it may use have {too_little(shortage, evidence)}"
+        short_reason = f"the nodes that it may use have {describe_shortage(shortage, evidence)}"
         rows.append(Row(Label.NODES, reason, is_replayed=True))
         return Summary(short_reason, tuple(rows), symptom=symptom)
     shared_cause = investigation.diagnosis.shared_reason(evidence)
@@ -137,5 +137,5 @@ def _room_has_changed(evidence: Evidence, today: ClusterView) -> bool:
         return False
     return any(
         most_free(today, resource, names) != most_free(evidence.cluster, resource, names)
-        for resource, names in evidence.shortage.short.items()
+        for resource, names in evidence.shortage.causes_by_resource.items()
     )

@@ -59,12 +59,12 @@ def why_not_removed(world: World, live: LivePod) -> str:
     """
     if live.node in world.initial.dead_nodes or live.node in world.failed_nodes:
         return f"is deleted, but {world.initial.why_dead(live.node)}"
-    if finalizers := live.pod.holding_finalizers:
+    if finalizers := live.pod.blocking_finalizers:
         return f"is deleted, but held by the finalizer {join_few_names(finalizers)}"
     return "is deleted, but has not stopped long after its grace period"
 
 
-def state_on_node(live: LivePod, world: World) -> str:
+def describe_unready_pod(live: LivePod, world: World) -> str:
     """Return the end of a sentence on a pod that has a node, but is not Ready.
 
     The caller puts the pod's name in front, to get "web-0 is on n1, but does not start".

@@ -10,7 +10,7 @@ from typing import Final, Self
 
 from kschedx.base.record import Record, replace
 from kschedx.base.words import join_few_names
-from kschedx.changes.scenarios.missing_input import input_rows, saving_rows
+from kschedx.changes.scenarios.missing_input import how_to_save_rows, missing_input_rows
 from kschedx.changes.scenarios.pods import name_pods
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.diagnosis.rows.evictions import eviction_rows, rows_beside_table
@@ -55,7 +55,7 @@ class Summary(Record):
         return replace(self, rows=(*self.rows, *rows))
 
 
-ENDLESS: Final = Summary(
+ENDLESS_SUMMARY: Final = Summary(
     "the simulation never comes to an end",
     (Row(Label.WHY, "the same events repeat, such as pods that are created and evicted"),),
 )
@@ -74,7 +74,7 @@ def undecided_summary(world: World, namespace: str = "") -> Summary:
         cause = f"it depends on whether {answer.autoscaler} adds a node"
         return Summary(cause, (Row(Label.WHY, f"{name} fits none of the existing nodes"),))
     symptom = f"the simulation cannot decide about {name}"
-    return Summary(why, input_rows(world, key), symptom=symptom)
+    return Summary(why, missing_input_rows(world, key), symptom=symptom)
 
 
 def assumption_row(clause: str) -> Row:
@@ -82,7 +82,7 @@ def assumption_row(clause: str) -> Row:
     return Row(Label.UNSURE, f"assumes that {clause}")
 
 
-def ailing_rows(workloads: Iterable[str]) -> Iterator[Row]:
+def already_failing_rows(workloads: Iterable[str]) -> Iterator[Row]:
     """Yield the assumption that new pods start, for workloads whose present pods are failing.
 
     Yield nothing if `workloads` is empty.
@@ -112,14 +112,14 @@ def preemption_rows(outcome: Outcome, naming: Naming) -> Iterator[Row]:
             yield row.as_detail()
 
 
-def unread_budgets(world: World) -> Doubt:
+def unread_budgets_doubt(world: World) -> Doubt:
     """Return the doubt that no PodDisruptionBudgets were read, with advice on how to get them."""
     message = "no PodDisruptionBudgets were read: if there is none, add --complete"
-    rows = saving_rows(world.snapshot, PodDisruptionBudget.kind_name)
+    rows = how_to_save_rows(world.snapshot, PodDisruptionBudget.kind_name)
     return Doubt(message, rows=rows, code=DoubtCode.NOT_READ)
 
 
-ONE_ORDER: Final = Row(
+OTHER_ORDER_ROW: Final = Row(
     Label.UNSURE, "in another order of events, other pods may be evicted or wait"
 )
 """The warning that the answer shows only one of several possible orders of events."""

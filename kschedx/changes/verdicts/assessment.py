@@ -13,7 +13,13 @@ from typing import Final, Self
 
 from kschedx.base.published import published
 from kschedx.base.record import Record, replace
-from kschedx.base.words import as_sentence, begin_sentence, format_count, inflect, join_all
+from kschedx.base.words import (
+    as_sentence,
+    as_sentence_keeping_names,
+    format_count,
+    inflect,
+    join_all,
+)
 from kschedx.changes.verdicts.assumption import Assumption, assumption_rows
 from kschedx.changes.verdicts.risk import Doubt, Issue, Risk, RiskCode, Verdict
 from kschedx.changes.verdicts.same_risk import (
@@ -22,7 +28,7 @@ from kschedx.changes.verdicts.same_risk import (
     same_risk_clause,
     shared_clause,
 )
-from kschedx.diagnosis.rows.effects import EffectTable, table_of
+from kschedx.diagnosis.rows.effects import EffectTable, effect_table
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.references import ObjectName
@@ -125,7 +131,7 @@ class Assessment(Record):
             loss = self.leading_risk
             loss_clause = _with_line(loss.part_of or loss.clause, loss.line)
             opening = f"{word}: {loss_clause}, and {worst.clause}."
-            return f"{opening} {begin_sentence(loss.cause)}" if loss.cause else opening
+            return f"{opening} {as_sentence_keeping_names(loss.cause)}" if loss.cause else opening
 
         # `part_of` is set if the risk comes from the deletion of a whole namespace.
         opening = f"{word}: {_with_line(worst.part_of or worst.clause, worst.line)}."
@@ -133,11 +139,11 @@ class Assessment(Record):
             if worst.code is RiskCode.REMOVED:
                 return opening  # it is obvious that the namespace's workloads go with it
             opening += f" {as_sentence(worst.clause)}"
-        cause = begin_sentence(worst.cause) if worst.cause else ""
+        cause = as_sentence_keeping_names(worst.cause) if worst.cause else ""
         return " ".join(filter(None, (opening, cause, self._describe_further_harm())))
 
     @property
-    def names_larger_deletion(self) -> bool:
+    def names_deleted_namespace(self) -> bool:
         """Whether the opening sentences say that the change deletes a namespace."""
         return bool(self.risks and (self._damage_despite_stop() or self.risks[0]).part_of)
 
@@ -320,7 +326,7 @@ class Assessment(Record):
                 at_risk.setdefault(risk.effect.owner, risk.effect)
                 notes.setdefault(risk.effect.owner, []).append(risk.note)
         other_effects = (effect for effect in effects if effect.owner not in at_risk)
-        table = table_of((*at_risk.values(), *other_effects), notes)
+        table = effect_table((*at_risk.values(), *other_effects), notes)
 
         # Leave the whole table to --details if it would only repeat the rest of the answer.
         if (self._only_prevents_restarts or self._opening_covers_all_losses) and not table.rest:
@@ -359,7 +365,7 @@ def _with_line(clause: str, line: int) -> str:
     return f"in line {line}, {clause}" if line else clause
 
 
-def counted_verdicts(verdicts: Iterable[Verdict], noun: str) -> str:
+def describe_verdict_counts(verdicts: Iterable[Verdict], noun: str) -> str:
     """Return a clause such as "of 5 drains, 1 gets stuck and 4 have no risk"."""
     counts = Counter(verdicts)
     total = counts.total()

@@ -23,14 +23,14 @@ NEXT_ROLLOUT: Final = "next rollout"
 """The value of `RiskOrigin.about` for a risk in a workload's next rollout."""
 
 
-OF_ROLLOUT: Final = "rollout"
+ABOUT_ROLLOUT: Final = "rollout"
 """The value of `RiskOrigin.about` for a rollout whose outcome is not known."""
 POSSIBLE_ROLLOUT: Final = "possible rollout"
 """The value of `RiskOrigin.about` for a rollout that may or may not start.
 
 It starts if the change touches a field that the input does not show.
 """
-OF_INPUT: Final = "input"
+ABOUT_MISSING_INPUT: Final = "input"
 """The value of `RiskOrigin.about` for new pods that depend on a fact which the input lacks."""
 
 

@@ -166,7 +166,7 @@ class RiskTopic(Enum):
     """The apply lowers the replicas that an autoscaler has set."""
 
     @property
-    def stops_pods(self) -> bool:
+    def prevents_scheduling(self) -> bool:
         """Whether some pods of the workload are never created or scheduled."""
         unplaced = (
             RiskTopic.POD_REFUSED,
@@ -177,7 +177,7 @@ class RiskTopic(Enum):
         return self is RiskTopic.DEADLOCK or self in unplaced
 
     @property
-    def stops_starts(self) -> bool:
+    def prevents_container_start(self) -> bool:
         """Whether the pods get a node, but their containers cannot start."""
         return self in (RiskTopic.CANNOT_START, RiskTopic.UNFILLED_VALUE)
 
@@ -387,7 +387,7 @@ def is_about_request(issue: Issue) -> bool:
     return issue.code is RiskCode.REFUSED or issue.topic is RiskTopic.DROPPED_FIELD
 
 
-def located(issue: Issue, name: ObjectName, facts: RiskFacts | None = None) -> Issue:
+def attribute_to_object(issue: Issue, name: ObjectName, facts: RiskFacts | None = None) -> Issue:
     """Attribute a risk or a doubt to the object `name`, by giving it an origin with its own text.
 
     A doubt keeps an origin that it already has, and no longer counts against the change's outcome.
@@ -406,7 +406,7 @@ def origin_of(issue: Issue) -> RiskOrigin:
     return issue.origin
 
 
-def restated(issue: Issue, **changes: Any) -> Issue:
+def with_origin_fields(issue: Issue, **changes: Any) -> Issue:
     """Return the risk or doubt with `changes` applied to the fields of its origin."""
     return issue.with_origin(replace(origin_of(issue), **changes))
 

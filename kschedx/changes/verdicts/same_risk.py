@@ -67,10 +67,10 @@ def shared_clause(group: Sequence[Risk]) -> str:
     first, *others = group
     if not others:
         return first.clause
-    return f"{first.clause}, and likewise for {names_beside(first, others)}"
+    return f"{first.clause}, and likewise for {name_other_workloads(first, others)}"
 
 
-def names_beside(named: Risk, others: Sequence[Risk]) -> str:
+def name_other_workloads(named: Risk, others: Sequence[Risk]) -> str:
     """Name the workloads of `others`, such as "Deployments api and web".
 
     `named` is a risk whose workload the answer has named already. Its namespace is left out.
@@ -88,4 +88,6 @@ def names_beside(named: Risk, others: Sequence[Risk]) -> str:
 
 def same_risk_clause(named: Risk, others: Sequence[Risk]) -> str:
     """Return words such as "Deployments api and web have the same risk"."""
-    return f"{names_beside(named, others)} {inflect(len(others), 'has', 'have')} the same risk"
+    return (
+        f"{name_other_workloads(named, others)} {inflect(len(others), 'has', 'have')} the same risk"
+    )

@@ -30,7 +30,7 @@ def gets_further(repair: Repair | None, evidence: Evidence) -> bool:
     of labels), or has fewer obstacles on its best node. If there is no repair or it cannot be
     replayed, the suspect is not cleared, and the result is True.
     """
-    if repair is None or not evidence.left:
+    if repair is None or not evidence.remaining_groups:
         return True
     after = repair.replay(evidence)
     if after is None or _last_stage(after) > _last_stage(evidence):
@@ -43,7 +43,7 @@ def gets_further(repair: Repair | None, evidence: Evidence) -> bool:
 
 def _last_stage(evidence: Evidence) -> FunnelStage:
     """Return the latest stage of checks, such as TAINTS, at which a node rejects the pod."""
-    return max((group.stage for group in evidence.left), default=FunnelStage.PINNED)
+    return max((group.stage for group in evidence.remaining_groups), default=FunnelStage.PINNED)
 
 
 def _count_obstacles(node: str, evidence: Evidence) -> tuple[int, int]:
@@ -62,7 +62,7 @@ def _count_obstacles(node: str, evidence: Evidence) -> tuple[int, int]:
     return 0, len(causes)
 
 
-def with_need_met(need: Need, evidence: Evidence) -> Repair | None:
+def repair_meeting_need(need: Need, evidence: Evidence) -> Repair | None:
     """Return the repair in which an agent has done its work on the nodes that lack it.
 
     The agent has removed a taint, set a label or published a resource. Return None for any other
@@ -98,7 +98,7 @@ def _required_label_value(key: str, node: Node, evidence: Evidence) -> str:
     return ""
 
 
-def without_raise(origin: RequestOrigin, resource: str) -> Repair:
+def repair_of_raised_request(origin: RequestOrigin, resource: str) -> Repair:
     """Return the repair in which a raised request is back at the amount in the pod's template.
 
     `origin` describes the increase, which a VerticalPodAutoscaler or a webhook may have made.
@@ -116,7 +116,7 @@ def without_raise(origin: RequestOrigin, resource: str) -> Repair:
     return Repair(change_pod=lambda pod: pod.with_containers(as_written))
 
 
-def without_selector(key: str) -> Repair:
+def repair_without_selector(key: str) -> Repair:
     """Return the repair in which the pod's nodeSelector does not have this key."""
 
     def change(pod: Pod) -> Pod:
@@ -126,7 +126,7 @@ def without_selector(key: str) -> Repair:
     return Repair(change_pod=change)
 
 
-def with_previous_revision(evidence: Evidence) -> Repair | None:
+def repair_by_rollback(evidence: Evidence) -> Repair | None:
     """Return the repair that undoes the last change of the pod's workload; None without one."""
     owner = evidence.template_owner
     snapshot = evidence.snapshot
@@ -141,10 +141,12 @@ def with_previous_revision(evidence: Evidence) -> Repair | None:
     previous = previous_revision(owner, snapshot) if is_applied else revisions[0]
     if previous is None:
         return None
-    return with_template(owner.template, template_of_revision(previous), evidence)
+    return repair_with_template(owner.template, template_of_revision(previous), evidence)
 
 
-def with_template(current: PodTemplate, other: PodTemplate, evidence: Evidence) -> Repair | None:
+def repair_with_template(
+    current: PodTemplate, other: PodTemplate, evidence: Evidence
+) -> Repair | None:
     """Return the repair in which the pod's workload has the `other` template instead of `current`.
 
     The pod changes only in the fields of its spec in which the two templates differ. Return None

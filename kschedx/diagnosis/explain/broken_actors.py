@@ -19,7 +19,7 @@ from kschedx.diagnosis.explain.leads.waits import general_needs
 from kschedx.diagnosis.explain.reported.placement import Placement
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.pod_fields import RuleKind
-from kschedx.model.api.quantity import show
+from kschedx.model.api.quantity import show_amount
 from kschedx.model.api.vertical_autoscaler import VpaUpdates
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
@@ -30,7 +30,7 @@ from kschedx.model.cluster.ownership import (
     pods_by_owner,
     top_controller_of,
 )
-from kschedx.model.cluster.placement import is_hard
+from kschedx.model.cluster.placement import is_hard_spread
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.start_progress import StartProgress
 from kschedx.model.cluster.template_differences import (
@@ -38,7 +38,7 @@ from kschedx.model.cluster.template_differences import (
     placement_rules,
 )
 from kschedx.model.cluster.views import ClusterView
-from kschedx.model.cluster.workload_progress import active_pods, is_behind, is_overdue
+from kschedx.model.cluster.workload_progress import active_pods, is_controller_behind, is_overdue
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -137,7 +137,7 @@ class BrokenActors(Actors):
         if workload is None:
             return ""
         pods = self._pods_by_owner.get(owner, ())
-        if is_behind(workload, pods, snapshot) and is_overdue(workload, self._cluster):
+        if is_controller_behind(workload, pods, snapshot) and is_overdue(workload, self._cluster):
             return "its controller has not seen its latest change"
         waiting = (pod for pod in active_pods(pods) if not pod.spec.node_name)
         newest = max(waiting, key=lambda pod: pod.metadata.creation_timestamp or "", default=None)
@@ -179,7 +179,7 @@ class BrokenActors(Actors):
         expected_requests = cluster.view(simulated_pod).spec_requests
         for resource, amount in cluster.view(pod).spec_requests.items():
             if amount > expected_requests.get(resource, 0):
-                yield f"a request of {show(resource, amount)} {resource}"
+                yield f"a request of {show_amount(resource, amount)} {resource}"
 
     @cached_property
     def _pods_by_owner(self) -> Mapping[Owner | None, Sequence[Pod]]:
@@ -191,7 +191,9 @@ class BrokenActors(Actors):
         These pods share their workload, their nodeSelector and the maxSkew of their required spread
         constraints. An actor that fails them may still serve a pod with another key.
         """
-        skews = [rule.max_skew for rule in pod.spec.topology_spread_constraints if is_hard(rule)]
+        skews = [
+            rule.max_skew for rule in pod.spec.topology_spread_constraints if is_hard_spread(rule)
+        ]
         return self._workload_key(pod), pod.spec.node_selector, skews
 
     def _workload_key(self, pod: Pod) -> object:
@@ -212,12 +214,14 @@ class BrokenActors(Actors):
             if self._control_plane.scheduler.serves(view):
                 pods_by_workload.setdefault(self._workload_key(view.pod), []).append(view)
         autoscaling = self._control_plane.autoscaling
-        replay = autoscaling.of(cluster).answer if autoscaling and pods_by_workload else None
+        replay = autoscaling.model_for(cluster).answer if autoscaling and pods_by_workload else None
         examples = []
         for views in islice(pods_by_workload.values(), _MAX_WORKLOADS):
             # Prefer a pod for which the replayed autoscaler adds a node. Only such a pod can show
             # that the real autoscaler does not act as the replay predicts.
-            with_new_node = (view for view in views[:_MAX_PODS] if replay and replay(view.pod).adds)
+            with_new_node = (
+                view for view in views[:_MAX_PODS] if replay and replay(view.pod).adds_node
+            )
             attempt = self._control_plane.scheduler.attempt(next(with_new_node, views[0]), cluster)
             examples.append(Evidence(attempt, cluster, replay_autoscaler=replay))
         return examples
@@ -266,7 +270,7 @@ def _scale_up_failure(need: Need, evidence: Evidence) -> ActorFailure | None:
     replay = evidence.replay_autoscaler
     forecast = replay(evidence.pod) if replay and not scale_up.event.adds else None
     # A node that is starting may be for other pods than those that the replay picks.
-    is_refused = forecast and forecast.adds and forecast.node and not forecast.node.starting
+    is_refused = forecast and forecast.adds_node and forecast.node and not forecast.node.starting
     if scale_up.retries or is_refused:
         return ActorFailure(scale_up.headline, scale_up.event.message)
     return None

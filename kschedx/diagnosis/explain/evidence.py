@@ -14,14 +14,14 @@ from typing import TYPE_CHECKING, Final, TypeVar
 
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import join_few_names
-from kschedx.diagnosis.explain.autoscaling.events import with_events
+from kschedx.diagnosis.explain.autoscaling.events import report_with_events
 from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
 from kschedx.diagnosis.explain.forecasts.if_pods_leave import (
-    NOTHING,
+    NO_WHAT_IF,
     PreemptionSummary,
     WhatIf,
     fits_once_recovered,
-    summarize,
+    summarize_preemption,
 )
 from kschedx.diagnosis.explain.forecasts.waiting import WaitingSimulations
 from kschedx.diagnosis.explain.leads.actors import Actor, find_actor
@@ -29,15 +29,19 @@ from kschedx.diagnosis.explain.rejections.also_blocked import AlsoBlocked
 from kschedx.diagnosis.explain.rejections.funnel import (
     Funnel,
     RejectionGroup,
-    changes_funnel,
     funnel_of,
+    resource_changes_funnel,
 )
-from kschedx.diagnosis.explain.remark import Causes
-from kschedx.diagnosis.explain.reported.agreement import Agreement, Replayed, compare
-from kschedx.diagnosis.explain.reported.gaps import Gap
+from kschedx.diagnosis.explain.remark import CauseIndex
+from kschedx.diagnosis.explain.reported.agreement import (
+    Agreement,
+    ReplayedResult,
+    compare_with_recorded,
+)
+from kschedx.diagnosis.explain.reported.gaps import InputGap
 from kschedx.diagnosis.explain.reported.placement import Nomination, Placement
 from kschedx.diagnosis.explain.reported.recorded import RecordedMessage, recorded_message
-from kschedx.diagnosis.explain.resource_rules import with_resource
+from kschedx.diagnosis.explain.resource_rules import with_custom_resource_differences
 from kschedx.diagnosis.explain.resources.requests import resource_request
 from kschedx.diagnosis.explain.resources.shortage import Shortage
 from kschedx.diagnosis.explain.situation import (
@@ -102,7 +106,7 @@ class Evidence(Record, dict=True):
 
     attempt: Attempt
     cluster: ClusterView
-    what_if: WhatIf = NOTHING
+    what_if: WhatIf = NO_WHAT_IF
     """Whether the pod would fit without certain other pods, such as the terminating ones."""
     placement: Placement | None = None
     """The pod's state on its node; None if the pod still needs a node."""
@@ -118,7 +122,7 @@ class Evidence(Record, dict=True):
     """The function that simulates the cluster's autoscaler for a pod; None if there is none."""
     autoscaler: Autoscaler | None = None
     """The autoscaler behind `replay_autoscaler`; None unless `is_featured` is set."""
-    waiting: WaitingSimulations | None = None
+    waiting_simulations: WaitingSimulations | None = None
     """The simulator of what happens to the pod's workload if nobody acts; None without one."""
     is_featured: bool = False
     """Whether the answer explains this pod in full. The pod then gets simulations of its own."""
@@ -126,9 +130,9 @@ class Evidence(Record, dict=True):
     """Whether the user has asked to leave the autoscaler out."""
     replayed: bool = True
     """Whether scheduling was simulated. False if the snapshot lacks the nodes."""
-    gap: Gap | None = None
+    gap: InputGap | None = None
     """The fields that the input lacks for a replay, as pasted text may; None if it lacks none."""
-    before: ClusterView | None = None
+    cluster_before: ClusterView | None = None
     """The cluster as it is now, if `cluster` is the end of a simulated change."""
     planned: bool = False
     """Whether the pod comes from a manifest that has not been applied."""
@@ -140,7 +144,7 @@ class Evidence(Record, dict=True):
     """The workload or other object to explain. `pod` is then the one that it would create."""
 
     @property
-    def exists(self) -> bool:
+    def pod_exists(self) -> bool:
         """Whether the pod exists in the cluster, and not only in a manifest or a simulation."""
         return bool(self.pod.metadata.uid) and not self.planned
 
@@ -165,7 +169,7 @@ class Evidence(Record, dict=True):
     @cached_property
     def preemption(self) -> PreemptionSummary | None:
         """The result of the preemption dry run; None if the attempt ended before it."""
-        return summarize(self.attempt, self.cluster)
+        return summarize_preemption(self.attempt, self.cluster)
 
     @cached_property
     def situation(self) -> Situation:
@@ -247,20 +251,20 @@ class Evidence(Record, dict=True):
         return self._funnel_and_shortage[0]
 
     @property
-    def left(self) -> tuple[RejectionGroup, ...]:
+    def remaining_groups(self) -> tuple[RejectionGroup, ...]:
         """The groups of nodes that the diagnosis is about; empty if the pod gets a node.
 
         These nodes reject the pod although no permanent cause, such as a label or a taint, rules
         them out. If every node has a permanent cause, they are those that pass the most checks.
         """
-        return () if self.attempt.winners else self.funnel.left
+        return () if self.attempt.winners else self.funnel.remaining_groups
 
-    def only_left(self, kind: type[C]) -> dict[str, C]:
+    def common_causes(self, kind: type[C]) -> dict[str, C]:
         """Return the main cause on each node in `left`, by node name, if all have the type `kind`.
 
         The result is empty if any of these nodes has a main cause of another type.
         """
-        return self.funnel.common_causes(kind, self.left)
+        return self.funnel.common_causes(kind, self.remaining_groups)
 
     @cached_property
     def _funnel_and_shortage(self) -> tuple[Funnel, Shortage | None]:
@@ -275,7 +279,7 @@ class Evidence(Record, dict=True):
         shortage = Shortage.of(self.attempt, funnel, self.cluster)
         if shortage is None or not shortage.short_everywhere or len(shortage.resources) == 1:
             return funnel, shortage
-        if not changes_funnel(self.attempt, self.cluster, recoverable, shortage.resource):
+        if not resource_changes_funnel(self.attempt, self.cluster, recoverable, shortage.resource):
             return funnel, shortage
         refined = funnel_of(self.attempt, self.target_pools, recoverable, shortage.resource)
         return refined, Shortage.of(self.attempt, refined, self.cluster)
@@ -287,9 +291,9 @@ class Evidence(Record, dict=True):
         return were_read and not events_of(self.snapshot, self.pod)
 
     @cached_property
-    def causes(self) -> Causes:
+    def causes(self) -> CauseIndex:
         """All causes on all nodes. `funnel`, in contrast, has only the main cause on each."""
-        return Causes(self.attempt)
+        return CauseIndex(self.attempt)
 
     def nodes_failing(self, requirement: FailedRequirement) -> Set[str]:
         """Return the nodes that are known to fail one requirement of the pod's node selector.
@@ -304,7 +308,7 @@ class Evidence(Record, dict=True):
         """The nodes that fail each requirement, by its (key, operator, values)."""
         nodes_by_rule: dict[Hashable, set[str]] = {}
         for group in self.attempt.grouped.alike:
-            for cause in group.like.causes:
+            for cause in group.template.causes:
                 if not isinstance(cause, NodeAffinityMismatch):
                     continue
                 for failure in cause.failed:
@@ -317,7 +321,11 @@ class Evidence(Record, dict=True):
     def template_differences(self) -> TemplateDifferences:
         """The placement rules in which the pod differs from its template or custom resource."""
         differences = TemplateDifferences.of(self.pod, self.snapshot)
-        return with_resource(differences, self.pod, self.snapshot) if self.exists else differences
+        return (
+            with_custom_resource_differences(differences, self.pod, self.snapshot)
+            if self.pod_exists
+            else differences
+        )
 
     @cached_property
     def scale_up(self) -> ScaleUpReport | None:
@@ -329,17 +337,17 @@ class Evidence(Record, dict=True):
             # The pod lacks more than a node, such as a bound claim. So the autoscaler is worth
             # mentioning only if it would add a node.
             return ScaleUpReport(forecast) if forecast and forecast.node else None
-        return with_events(forecast, self.target_pools, self.waited_seconds)
+        return report_with_events(forecast, self.target_pools, self.waited_seconds)
 
     @cached_property
     def waiting_outcome(self) -> Outcome | None:
         """How far the pod's workload gets if nobody acts; None if that was not simulated."""
-        if self.waiting is None or self.situation not in _WAITING_MAY_HELP:
+        if self.waiting_simulations is None or self.situation not in _WAITING_MAY_HELP:
             return None
         if self.is_featured:
-            outcome = self.waiting.of(self.pod)
+            outcome = self.waiting_simulations.outcome_for(self.pod)
         elif self.situation in _ROOM_IS_BEING_FREED or self.gets_new_node:
-            outcome = self.waiting.among_all(self.pod)
+            outcome = self.waiting_simulations.shared_outcome_for(self.pod)
         else:
             return None
         if self.gets_new_node and outcome and not outcome.best.placed:
@@ -357,14 +365,16 @@ class Evidence(Record, dict=True):
         return self._funnel_and_shortage[1]
 
     @cached_property
-    def as_replayed(self) -> Replayed:
+    def replayed_result(self) -> ReplayedResult:
         """The simulated scheduling result, to compare with the real scheduler's message."""
         if not self.replayed:
-            return Replayed()
-        return Replayed.of(self.attempt, has_what_if_changes=self.snapshot.has_what_if_changes)
+            return ReplayedResult()
+        return ReplayedResult.of(
+            self.attempt, has_what_if_changes=self.snapshot.has_what_if_changes
+        )
 
     @cached_property
-    def recorded(self) -> RecordedMessage | None:
+    def recorded_message(self) -> RecordedMessage | None:
         """The real scheduler's message in the pod's status; None if the pod has none.
 
         The result also says whether all cordoned nodes belong to the control plane.
@@ -379,7 +389,7 @@ class Evidence(Record, dict=True):
     @cached_property
     def agreement(self) -> Agreement:
         """The comparison of the simulated result with the real scheduler's message."""
-        return compare(self.pod, self.as_replayed)
+        return compare_with_recorded(self.pod, self.replayed_result)
 
     @cached_property
     def _units(self) -> dict[str, Unit]:
@@ -401,7 +411,7 @@ class Evidence(Record, dict=True):
         These are the allocatable and free amounts of the node that is closest to fitting, and the
         allocatable amount of the largest node.
         """
-        cause_by_node = self.attempt.grouped.insufficient.get(resource, {})
+        cause_by_node = self.attempt.grouped.insufficient_by_resource.get(resource, {})
         causes = [
             cause_by_node[node] for node in self.funnel.remaining_nodes if node in cause_by_node
         ]
@@ -418,7 +428,7 @@ class Evidence(Record, dict=True):
 
     def seconds_since(self, timestamp: str | None) -> int | None:
         """Return the seconds from a timestamp to the snapshot's time; None if that is unknown."""
-        seconds = self.cluster.calendar.seconds(timestamp) if timestamp else None
+        seconds = self.cluster.calendar.seconds_from_start(timestamp) if timestamp else None
         return None if seconds is None or seconds > 0 else -seconds
 
     @cached_property
@@ -428,10 +438,10 @@ class Evidence(Record, dict=True):
         It is also None if the pod does not exist yet, or if `--with` or `--without` has changed the
         cluster.
         """
-        is_real = self.exists and not self.snapshot.has_what_if_changes
+        is_real = self.pod_exists and not self.snapshot.has_what_if_changes
         return self.seconds_since(self.pod.metadata.creation_timestamp) if is_real else None
 
-    def lasted(self, objects: Iterable[Object]) -> int | None:
+    def seconds_together_with(self, objects: Iterable[Object]) -> int | None:
         """Return the seconds for which the pod and all of these objects have existed together.
 
         Return None if the pod's age is unknown. Objects of unknown age are ignored.
@@ -455,7 +465,7 @@ class Evidence(Record, dict=True):
         """Shorten the key "namespace/name" to "name" if it is in the pod's namespace."""
         return relative_name(key, self.pod.namespace)
 
-    def names(self, keys: Iterable[str], last: str = "and") -> str:
+    def join_short_names(self, keys: Iterable[str], last: str = "and") -> str:
         """Return shortened keys as a list such as "a, b and c", with `last` in place of "and"."""
         return join_few_names([self.name(key) for key in keys], last)
 

@@ -24,7 +24,7 @@ from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.never_tried import SchedulingGated
 from kschedx.replay.engine.causes.room import InsufficientResource
 
-CONSEQUENCES: Final = (queues.GroupIncomplete, queues.GroupNotAdmitted, queues.OtherMemberFailed)
+SYMPTOM_CAUSES: Final = (queues.GroupIncomplete, queues.GroupNotAdmitted, queues.OtherMemberFailed)
 """Causes that are only symptoms of another problem in the PodGroup, such as a failed member."""
 _UNTIL_QUEUE_HAS_ROOM: Final = waiting_outlook("its queue has room for the whole gang")
 _MAX_OTHER_CAUSES: Final = 2
@@ -50,7 +50,7 @@ class GangReason(Record):
         return cls(f"queue {queue} {state}", rows, outlook, f"the queue {state}")
 
 
-def wording_of(cause: Cause, pod: str = "the pod", placed: int = 0) -> GangReason:
+def gang_reason_of(cause: Cause, pod: str = "the pod", placed: int = 0) -> GangReason:
     """Return the reason, the rows and the outlook for a cause that is not about a single node.
 
     `pod` is the name by which the text refers to the blocked pod. `placed` is the number of the
@@ -61,7 +61,7 @@ def wording_of(cause: Cause, pod: str = "the pod", placed: int = 0) -> GangReaso
     )
 
 
-def no_node_wording(pod: str, evidence: Evidence) -> GangReason:
+def no_node_reason(pod: str, evidence: Evidence) -> GangReason:
     """Return why one pod of a gang fits no node. `pod` is the name to use for it in the text.
 
     The outlook is never STAYS, because no autoscaler is simulated for a gang.
@@ -69,7 +69,9 @@ def no_node_wording(pod: str, evidence: Evidence) -> GangReason:
     # The groups of nodes are ordered by how far they get: the last one passes the most checks.
     groups = evidence.funnel.groups
     causes_by_node = evidence.causes.by_node
-    shortage_by_node = evidence.funnel.causes(InsufficientResource, evidence.funnel.left)
+    shortage_by_node = evidence.funnel.causes(
+        InsufficientResource, evidence.funnel.remaining_groups
+    )
     if not shortage_by_node or groups[-1].stage is not FunnelStage.CAPACITY:
         *other_groups, closest = groups
         reason = (
@@ -138,7 +140,7 @@ def _shortage_reason(cause: Cause, pod: str, placed: int) -> GangReason | None:
             return GangReason(
                 reason, tuple(_overcommit_rows(shortages)), waiting_outlook("other gangs end")
             )
-        case queues.BeyondDeserved(queue=queue, shortages=shortages):
+        case queues.QueueShareExceeded(queue=queue, shortages=shortages):
             limit = "limit for" if cause.at_most else "fair share of"
             state = f"would exceed its {limit} {_name_resources(shortages)}"
             quota = Row(Label.QUOTA, f"{_describe_usage(shortages)} {taken}")

@@ -24,10 +24,10 @@ from kschedx.base.words import (
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.outlook import Outlook, waiting_outlook
 from kschedx.diagnosis.explain.gang_wording import (
-    CONSEQUENCES,
+    SYMPTOM_CAUSES,
     GangReason,
-    no_node_wording,
-    wording_of,
+    gang_reason_of,
+    no_node_reason,
 )
 from kschedx.diagnosis.explain.leads.lead import Lead
 from kschedx.diagnosis.explain.rejections.blockers import Blocker, ReportedCause, blockers
@@ -75,7 +75,7 @@ class GroupState(enum.Enum):
         return self in (GroupState.NOT_ADMITTED, GroupState.WAITS)
 
     @property
-    def waits(self) -> bool:
+    def is_waiting(self) -> bool:
         """Whether the group is blocked or waits for other pods to terminate."""
         return self.finding or self is GroupState.MAKES_ROOM
 
@@ -170,15 +170,15 @@ class GroupExplanation(Record):
     """Features that kschedx does not model and that may keep the group from starting."""
     leads: tuple[Lead, ...] = ()
     """A broken scheduler, and what the group's objects report. Empty in a report on a queue."""
-    asked: Hidden[str] = ""
+    asked_about: Hidden[str] = ""
     """The job or pod that the user asked about; empty if that was the PodGroup itself."""
     obstacle: Hidden[GangReason | None] = None
     """The explanation of what blocks the whole PodGroup, or else its first blocked pod."""
-    leaving: Hidden[tuple[str, ...]] = ()
+    terminating_pods: Hidden[tuple[str, ...]] = ()
     """The terminating pods on the nodes on which the group's pods wait for room."""
     overdue: Hidden[tuple[str, ...]] = ()
-    """The pods in `leaving` that should have ended minutes ago."""
-    stalled: Hidden[tuple[Row, ...]] = ()
+    """The pods in `terminating_pods` that should have ended minutes ago."""
+    stalled_rows: Hidden[tuple[Row, ...]] = ()
     """Rows on how long the group has waited, if Volcano should have acted minutes ago.
 
     The replay then starts or admits the group, or evicts pods for it, but the real Volcano has not.
@@ -203,13 +203,13 @@ class GroupExplanation(Record):
         if self.state is GroupState.ADMITTED:
             if self.is_held:
                 return "its PodGroup is still Pending, although the replay admits it"
-            creates = "has yet to create the pods" if self.stalled else "creates the pods next"
+            creates = "has yet to create the pods" if self.stalled_rows else "creates the pods next"
             return f"its job {creates}"
         if self.state is GroupState.MAKES_ROOM:
-            if self.leaving:
+            if self.terminating_pods:
                 return "the pods in its way are still terminating"
             pods = f"{format_count(len(self.evicted), 'pod')} for it" if self.evicted else "others"
-            return f"Volcano {'has yet to' if self.stalled else 'would first'} evict {pods}"
+            return f"Volcano {'has yet to' if self.stalled_rows else 'would first'} evict {pods}"
         if self._is_behind_other_groups:
             return f"{join_few_names(self.ahead)} {inflect(len(self.ahead), 'comes', 'come')} first"
         return f"only {self.placed_count} of the {self.min_member} pods that it needs would start"
@@ -236,7 +236,7 @@ class GroupExplanation(Record):
     def rows(self) -> tuple[Row, ...]:
         """The rows of the answer: what the gang needs, and what its queue or the nodes have."""
         lead_rows = (row for lead in self.leads for row in lead.rows)
-        return in_label_order((*self._rows_of_state(), *self.stalled, *lead_rows))
+        return in_label_order((*self._rows_of_state(), *self.stalled_rows, *lead_rows))
 
     def _rows_of_state(self) -> Iterator[Row]:
         """Yield the nodes that the group gets, the pods that it waits for, or what blocks it."""
@@ -245,10 +245,12 @@ class GroupExplanation(Record):
             yield Row(Label.NODES, f"Volcano would choose {nodes}, without an eviction")
         elif self.evicted:
             yield Row(Label.NEEDS, f"the room of {self.name_pods(self.evicted)}")
-        elif self.leaving:
+        elif self.terminating_pods:
             nodes = join_few_names(sorted({member.node for member in self.waiting}))
-            yield Row(Label.NEEDS, f"the room of {self.name_pods(self.leaving)} on {nodes}")
-        elif self.state.waits:
+            yield Row(
+                Label.NEEDS, f"the room of {self.name_pods(self.terminating_pods)} on {nodes}"
+            )
+        elif self.state.is_waiting:
             yield from self._rows_of_obstacle()
         if self.overdue:
             yield Row(Label.WHY, f"the grace period of {self.name_pods(self.overdue)} is long over")
@@ -289,7 +291,9 @@ class GroupExplanation(Record):
         """What happens if nobody acts; None if that is not known."""
         if lead_outlook := next((lead.outlook for lead in self.leads if lead.outlook), None):
             return lead_outlook
-        if self.stalled:  # the real Volcano does not act as replayed, so nothing can be predicted
+        if (
+            self.stalled_rows
+        ):  # the real Volcano does not act as replayed, so nothing can be predicted
             return None
         if self.state is GroupState.MAKES_ROOM:
             return waiting_outlook("those pods have terminated")
@@ -307,13 +311,13 @@ class GroupExplanation(Record):
         """The group's state and the reason for it, in one sentence."""
         if self.is_held:
             verb = "waits"
-        elif self.state is GroupState.STARTS and (self.may_refuse or self.stalled):
+        elif self.state is GroupState.STARTS and (self.may_refuse or self.stalled_rows):
             verb = "may start"
         else:
             verb = _VERBS[self.state]
-        return f"{self.asked or f'PodGroup {self.name}'} {verb}: {self.reason}."
+        return f"{self.asked_about or f'PodGroup {self.name}'} {verb}: {self.reason}."
 
-    def members(self) -> Iterator[tuple[str, str]]:
+    def members_by_reason(self) -> Iterator[tuple[str, str]]:
         """Yield (pod names, reason) for the pending pods, grouping pods with the same reason."""
         pods_by_message: dict[str, list[str]] = {}
         for member in self.waiting:
@@ -402,11 +406,11 @@ def explain_group(
         protected=protected,
         scheduler_message=group.message,
         may_refuse=batch.may_refuse,
-        asked=asked,
-        obstacle=wording_of(causes[0]) if causes else _member_obstacle(blocked, group, cluster),
-        leaving=tuple(seconds_left),
+        asked_about=asked,
+        obstacle=gang_reason_of(causes[0]) if causes else _member_obstacle(blocked, group, cluster),
+        terminating_pods=tuple(seconds_left),
         overdue=tuple(pod for pod, left in seconds_left.items() if (left or 0) < -RETRY_SECONDS),
-        stalled=stalled,
+        stalled_rows=stalled,
         is_refused=is_refused,
         is_held=bool(stalled) and state is GroupState.ADMITTED and group.phase_before == "Pending",
     )
@@ -445,7 +449,10 @@ def _seconds_left_of_terminating(
     """
     nodes = {member.node for member in waiting}
     pods = [view.pod for view in cluster.terminating if view.pod.spec.node_name in nodes]
-    return {pod.key: cluster.calendar.seconds(pod.metadata.deletion_timestamp) for pod in pods}
+    return {
+        pod.key: cluster.calendar.seconds_from_start(pod.metadata.deletion_timestamp)
+        for pod in pods
+    }
 
 
 def _stalled_rows(group: Group, evicted: Sequence[str], cluster: ClusterView) -> Iterator[Row]:
@@ -462,7 +469,10 @@ def _stalled_rows(group: Group, evicted: Sequence[str], cluster: ClusterView) ->
     if not objects and (pod_group := cluster.snapshot.get(PodGroup, group.key)):
         objects = [pod_group]
     # `calendar.seconds` is negative for a time in the past.
-    created = (cluster.calendar.seconds(item.metadata.creation_timestamp) or 0 for item in objects)
+    created = (
+        cluster.calendar.seconds_from_start(item.metadata.creation_timestamp) or 0
+        for item in objects
+    )
     age = -max(created, default=0)
     # The real Volcano has not seen the objects that --with and --without add or remove.
     if age > RETRY_SECONDS and not cluster.snapshot.has_what_if_changes:
@@ -486,11 +496,11 @@ def _member_obstacle(
             view = cluster.waiting[member.pod]
             attempt = Attempt(view, "", node_count=len(cluster.nodes), traces=member.traces)
             evidence = Evidence(attempt, cluster)
-            if evidence.funnel.left:
-                return no_node_wording(name, evidence)
+            if evidence.funnel.remaining_groups:
+                return no_node_reason(name, evidence)
         for cause in member.causes:
-            if not isinstance(cause, CONSEQUENCES):
-                return wording_of(cause, name, group.placed)
+            if not isinstance(cause, SYMPTOM_CAUSES):
+                return gang_reason_of(cause, name, group.placed)
     return None
 
 

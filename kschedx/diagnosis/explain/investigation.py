@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Final, Literal
 
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.diagnosis.explain.autoscaling.rows import autoscaler_rows
-from kschedx.diagnosis.explain.blame import gets_further, with_need_met
+from kschedx.diagnosis.explain.blame import gets_further, repair_meeting_need
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.foreign_rules import added_rule_rows
 from kschedx.diagnosis.explain.diagnoses.table import diagnose
@@ -29,42 +29,45 @@ from kschedx.diagnosis.explain.forecasts.preemption_rows import (
     victim_rows,
 )
 from kschedx.diagnosis.explain.forecasts.priority_claim import (
-    has_claim_to_priority,
+    deserves_priority,
     outranks_running_pods,
 )
 from kschedx.diagnosis.explain.history.change import ChangeCode, Suspect
-from kschedx.diagnosis.explain.history.displacement import displacement_of, workloads_of
+from kschedx.diagnosis.explain.history.displacement import displacement_of, workload_names
 from kschedx.diagnosis.explain.leads.actors import ActorState
 from kschedx.diagnosis.explain.leads.blame import (
-    Followed,
-    lead_about,
-    lead_about_idle,
-    lead_about_itself,
-    missing_machine,
+    ActorFindings,
+    lead_about_deadlock,
+    lead_about_faulty_actor,
+    lead_about_idle_actor,
+    unregistered_machine_leads,
 )
 from kschedx.diagnosis.explain.leads.certainty import Certainty
-from kschedx.diagnosis.explain.leads.comparisons import compared, similar_object
+from kschedx.diagnosis.explain.leads.comparisons import (
+    lead_about_similar_name,
+    leads_from_comparisons,
+)
 from kschedx.diagnosis.explain.leads.lead import Lead, TracedDiagnosis
 from kschedx.diagnosis.explain.leads.waits import general_needs
-from kschedx.diagnosis.explain.leads.warnings import node_not_ready, reported_faults
+from kschedx.diagnosis.explain.leads.warnings import reported_faults, unready_node_leads
 from kschedx.diagnosis.explain.rejections.node_rows import node_rows
 from kschedx.diagnosis.explain.reported.preempted import Preemptions
 from kschedx.diagnosis.explain.resources.requests import request_origins
 from kschedx.diagnosis.explain.resources.rows import needs_rows
 from kschedx.diagnosis.explain.second_cause import short_clause
-from kschedx.diagnosis.explain.shared_cause import shared_cause
+from kschedx.diagnosis.explain.shared_cause import shared_cause_key
 from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.rows.naming import Naming
 from kschedx.diagnosis.rows.outcomes import what_stops_the_rest
 from kschedx.diagnosis.rows.row import Label, Row, fit_rows_to_card
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Scalable, Workload
-from kschedx.model.cluster.accounting import is_extended
+from kschedx.model.cluster.accounting import is_extended_resource
 from kschedx.model.cluster.names import object_key, object_name
 from kschedx.model.cluster.needs import Need, NeedKind
 from kschedx.model.cluster.ownership import is_one_per_node
 from kschedx.model.cluster.statements import Statement
-from kschedx.model.cluster.surroundings import own_objects
+from kschedx.model.cluster.surroundings import related_objects
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.engine.causes.room import InsufficientResource
 
@@ -97,7 +100,7 @@ class SecondCause(Record):
         return Row(Label.THEN, f"{self.condition}, it stays Pending: {reason}", is_replayed=True)
 
 
-def second_cause(diagnosis: Diagnosis, evidence: Evidence) -> SecondCause | None:
+def find_second_cause(diagnosis: Diagnosis, evidence: Evidence) -> SecondCause | None:
     """Return what would keep the pod Pending once the cause in `diagnosis` is repaired.
 
     Return None if the pod may then get a node, or if the repair cannot be replayed.
@@ -134,7 +137,7 @@ class Investigation(TracedDiagnosis):
         return culprit_of(self.evidence, self.displacement)
 
     @property
-    def asks_for_priority(self) -> bool:
+    def should_suggest_priority(self) -> bool:
         """Whether the answer should look for a higher priority with which the pod could preempt.
 
         That is so if the answer explains this pod in full, and says that preemption does not help
@@ -155,7 +158,7 @@ class Investigation(TracedDiagnosis):
         if is_one_per_node(evidence.pod) and evidence.shortage:
             return True
         is_deadlocked = bool(evidence.what_if.deadlock)
-        return has_claim_to_priority(
+        return deserves_priority(
             evidence.pod, evidence.snapshot, self.culprit, waits_for_old_pods=is_deadlocked
         )
 
@@ -168,16 +171,16 @@ class Investigation(TracedDiagnosis):
 
     @cached_property
     def helpful_priority(self) -> HelpfulPriority | None:
-        """The lowest priority with which the pod would preempt; None unless `asks_for_priority`.
+        """The lowest priority that lets the pod preempt; None unless `should_suggest_priority`.
 
         It is also None if no priority helps.
         """
-        return lowest_priority_that_helps(self.evidence) if self.asks_for_priority else None
+        return lowest_priority_that_helps(self.evidence) if self.should_suggest_priority else None
 
     @cached_property
-    def second(self) -> SecondCause | None:
+    def second_cause(self) -> SecondCause | None:
         """What would block the pod once its first cause is repaired; None if nothing is known."""
-        return second_cause(self.diagnosis, self.evidence)
+        return find_second_cause(self.diagnosis, self.evidence)
 
     @cached_property
     def cause(self) -> Statement:
@@ -188,18 +191,20 @@ class Investigation(TracedDiagnosis):
         """
         evidence = self.evidence
         has_autoscaler_event = evidence.scale_up is not None and evidence.scale_up.event is not None
-        is_replayed = evidence.replayed and bool(evidence.left) and not has_autoscaler_event
+        is_replayed = (
+            evidence.replayed and bool(evidence.remaining_groups) and not has_autoscaler_event
+        )
         return Statement(
             self.diagnosis.reason(evidence), self.diagnosis.origin(evidence), is_replayed
         )
 
     @cached_property
-    def clauses(self) -> tuple[Statement, ...]:
+    def headline_clauses(self) -> tuple[Statement, ...]:
         """The one or two facts of the headline: the cause, and a lead or the second cause."""
-        second_cause_clause = short_clause(self.second.evidence) if self.second else ""
+        second_cause_clause = short_clause(self.second_cause.evidence) if self.second_cause else ""
         autoscaler_clause = self.diagnosis.autoscaler_clause(self.evidence)
         is_declared = self._is_lead_declared
-        nodes_differ = len(self.evidence.left) > 1
+        nodes_differ = len(self.evidence.remaining_groups) > 1
         return headline(
             self.cause,
             self.decisive_lead,
@@ -210,19 +215,19 @@ class Investigation(TracedDiagnosis):
 
     @property
     def reason(self) -> str:
-        """The `clauses` as one text for the headline.
+        """The `headline_clauses` as one text for the headline.
 
         If another pod has brought the problem about, the text begins with words such as "after
         Deployment batch preempted its predecessor".
         """
         preemptions = self._preemptions
         opening = ""
-        if preemptions and self.evidence.left and preemptions.are_of_predecessor:
+        if preemptions and self.evidence.remaining_groups and preemptions.include_predecessor:
             preemptor = preemptions.preemptor_workloads or "another pod"
             opening = f"after {preemptor} preempted {preemptions.victims}"
         elif self.evidence.situation is Situation.ROLLOUT_DEADLOCK:
             opening = self._describe_taken_devices()
-        facts = ", and ".join(clause.text for clause in self.clauses)
+        facts = ", and ".join(clause.text for clause in self.headline_clauses)
         return ", ".join(filter(None, (opening, facts)))
 
     def _describe_taken_devices(self) -> str:
@@ -232,9 +237,9 @@ class Investigation(TracedDiagnosis):
         """
         evidence = self.evidence
         shortage = self.evidence.shortage
-        if shortage is None or not is_extended(shortage.resource) or self.displacement:
+        if shortage is None or not is_extended_resource(shortage.resource) or self.displacement:
             return ""
-        suspect = self.culprit.single if self.culprit else None
+        suspect = self.culprit.sole_suspect if self.culprit else None
         # A suspect has `replicas` only if it is a workload that is new or has grown.
         if suspect is None or suspect.is_own or suspect.replicas is None:
             return ""
@@ -255,18 +260,20 @@ class Investigation(TracedDiagnosis):
     def shared_reason(self) -> str:
         """The cause as it is worded in the list of all Pending pods, where pods share entries."""
         shared = self.diagnosis.shared_reason(self.evidence)
-        if self.clauses[0] is not self.cause:
+        if self.headline_clauses[0] is not self.cause:
             return self.reason  # a lead has replaced the cause in the headline
         # The list keeps a clause on a lead or on the autoscaler, but not one on the second cause.
         if self.decisive_lead or self.diagnosis.autoscaler_clause(self.evidence):
-            return ", and ".join((shared, *(clause.text for clause in self.clauses[1:])))
+            return ", and ".join((shared, *(clause.text for clause in self.headline_clauses[1:])))
         return shared
 
     @property
     def shared_cause(self) -> Hashable:
         """A key that is equal for the pods that can share one entry with this `shared_reason`."""
-        only_lead = self.clauses[0] is not self.cause
-        return shared_cause(self.diagnosis, self.evidence, self.decisive_lead, only_lead=only_lead)
+        only_lead = self.headline_clauses[0] is not self.cause
+        return shared_cause_key(
+            self.diagnosis, self.evidence, self.decisive_lead, only_lead=only_lead
+        )
 
     @cached_property
     def rows(self) -> tuple[Row, ...]:
@@ -280,7 +287,7 @@ class Investigation(TracedDiagnosis):
         rows += (row for row in common_rows(evidence) if row.label not in labels)
 
         # If a lead has replaced the cause in the headline, the cause becomes a row.
-        if cause.text and cause is not self.clauses[0]:
+        if cause.text and cause is not self.headline_clauses[0]:
             rows_show_cause = Label.FREE in labels or (
                 Label.FOUND in labels and _is_ruled_out(evidence)
             )
@@ -304,8 +311,8 @@ class Investigation(TracedDiagnosis):
         if culprit:
             rows += culprit.rows(evidence)
 
-        if self.second is not None:
-            rows.append(self.second.row)
+        if self.second_cause is not None:
+            rows.append(self.second_cause.row)
         return fit_rows_to_card(
             map(self._hide_unexpected_preemption, rows), keep=(Label.PREEMPTION,)
         )
@@ -343,7 +350,7 @@ class Investigation(TracedDiagnosis):
 
 def _is_ruled_out(evidence: Evidence) -> bool:
     """Return whether lasting causes, such as labels or taints, close all nodes to the pod."""
-    return any(group.stage.permanent for group in evidence.left)
+    return any(group.stage.permanent for group in evidence.remaining_groups)
 
 
 def investigate(evidence: Evidence, path: frozenset[str] = frozenset()) -> Investigation:
@@ -360,7 +367,7 @@ def investigate(evidence: Evidence, path: frozenset[str] = frozenset()) -> Inves
     if not any(lead.in_headline and lead.code == "actor-broken" for lead in leads):
         displacement = displacement_of(evidence)
         leads += _taken_place_leads(displacement, evidence)
-        leads += compared(evidence, diagnosis)
+        leads += leads_from_comparisons(evidence, diagnosis)
     leads += _reported_leads(evidence, diagnosis, needs)
     # A broken component is a likelier cause than one that is only late, so it comes first.
     leads.sort(key=lambda lead: (not lead.in_headline, lead.code in _LATE_ACTOR_CODES))
@@ -374,8 +381,10 @@ def _leads_about_actors(
 
     Besides the needs that the diagnosis declares, a pod has general ones, such as a new node.
     """
-    by_subject = {lead.subject: lead for lead in node_not_ready(evidence)}
-    machine_lead = next(missing_machine(evidence), None) if evidence.subject is None else None
+    by_subject = {lead.subject: lead for lead in unready_node_leads(evidence)}
+    machine_lead = (
+        next(unregistered_machine_leads(evidence), None) if evidence.subject is None else None
+    )
     if machine_lead:
         by_subject[machine_lead.subject] = machine_lead
 
@@ -396,7 +405,7 @@ def _leads_about_actors(
 def _taken_place_leads(displacement: Suspect | None, evidence: Evidence) -> Iterator[Lead]:
     """Yield a lead for the headline if other pods took the room of the pod's predecessor."""
     if displacement is not None and displacement.change.code is ChangeCode.PLACE_TAKEN:
-        workloads = workloads_of(displacement.pods, evidence)
+        workloads = workload_names(displacement.pods, evidence)
         message = f"{workloads} took its place when it was replaced"
         yield Lead(ChangeCode.PLACE_TAKEN, workloads, message, Certainty.PROBABLE, in_headline=True)
 
@@ -410,16 +419,20 @@ def _reported_leads(
     missing. All others are shown only with --details.
     """
     subject = evidence.pod if evidence.subject is None else evidence.subject.item
-    objects = own_objects(subject, evidence.snapshot)
+    objects = related_objects(subject, evidence.snapshot)
     if next(reported_faults(objects, evidence), None) is None:
         return  # this saves building the rows of the diagnosis
     row_sources = (row.source for row in diagnosis.rows(evidence))
     already_quoted = {diagnosis.origin(evidence), *row_sources}
-    lacks_explanation = diagnosis.is_open or any(need.kind is NeedKind.OBJECT for need in needs)
+    lacks_explanation = diagnosis.names_only_symptom or any(
+        need.kind is NeedKind.OBJECT for need in needs
+    )
     for lead in reported_faults(objects, evidence, already_quoted):
         # For a missing object, only a condition counts. The failing mount of that object has
         # Warnings of its own, which explain nothing.
-        may_explain = lead.in_headline and (diagnosis.is_open or lead.code == "condition")
+        may_explain = lead.in_headline and (
+            diagnosis.names_only_symptom or lead.code == "condition"
+        )
         if lacks_explanation and may_explain:
             lacks_explanation = False
             yield lead
@@ -437,27 +450,27 @@ def leads_for(need: Need, evidence: Evidence, path: frozenset[str] = frozenset()
 
     `path` has the keys of the pods and workloads whose investigation has led to this one.
     """
-    if need.kind is NeedKind.OBJECT and (similar := similar_object(need, evidence)):
+    if need.kind is NeedKind.OBJECT and (similar := lead_about_similar_name(need, evidence)):
         yield similar  # the name of the missing object is probably misspelt
         return
     actor = evidence.actor(need)
-    if actor.is_asker:  # the pod belongs to the very component that it waits for
-        if lead_on_itself := lead_about_itself(actor, evidence):
+    if actor.includes_waiting_pod:  # the pod belongs to the very component that it waits for
+        if lead_on_itself := lead_about_deadlock(actor, evidence):
             yield lead_on_itself
         return
-    lead = lead_about(
+    lead = lead_about_faulty_actor(
         actor, evidence, partial(_investigate_actor, evidence, path | {evidence.pod.key})
     )
     if lead is None and need.overdue and need.certain and actor.state is not ActorState.ABSENT:
-        lead = lead_about_idle(actor, evidence)
+        lead = lead_about_idle_actor(actor, evidence)
     # The actor is blamed only if its work would bring the pod closer to a node.
-    if lead is not None and gets_further(with_need_met(need, evidence), evidence):
+    if lead is not None and gets_further(repair_meeting_need(need, evidence), evidence):
         yield lead
 
 
 def _investigate_actor(
     evidence: Evidence, path: frozenset[str], item: Pod | Workload
-) -> Followed | Literal["circle"] | None:
+) -> ActorFindings | Literal["circle"] | None:
     """Investigate `item`, the pod or the workload of an actor that the pod in `evidence` waits for.
 
     Return "circle" if `item` is being investigated already. Return None if the chain is too long,
@@ -491,7 +504,7 @@ def _investigate_actor(
     is_explained = (
         diagnosis.is_fault or investigation.decisive_lead or is_scaled_to_zero or is_stuck_pod
     )
-    return Followed(lead, investigation, bool(is_explained))
+    return ActorFindings(lead, investigation, bool(is_explained))
 
 
 def common_rows(evidence: Evidence) -> Iterator[Row]:
@@ -521,7 +534,7 @@ def _rows_after_waiting(evidence: Evidence) -> Iterator[Row]:
 
 def _raised_resources(evidence: Evidence) -> list[str]:
     """Return the lacking resources of which the pod requests more than its template says."""
-    causes = (group.cause for group in evidence.left)
+    causes = (group.cause for group in evidence.remaining_groups)
     lacking = sorted(
         {cause.resource for cause in causes if isinstance(cause, InsufficientResource)}
     )

@@ -27,13 +27,13 @@ class MeantValue(Record):
     """What the value is, such as "topologyKey" or "Secret"."""
     wrong: str
     right: str
-    place: str = ""
+    field_pattern: str = ""
     """A regular expression for the end of the field's JSON pointer, such as "requests|limits".
 
     If it is empty, the field is the one named `noun`.
     """
 
-    def operations(self, value: Any, path: str) -> Iterator[Operation]:
+    def patch_operations(self, value: Any, path: str) -> Iterator[Operation]:
         """Yield the JSON Patch that corrects `value`, which is the part of a manifest at `path`."""
         children: Iterable[tuple[Any, Any]]
         if isinstance(value, list):
@@ -54,7 +54,7 @@ class MeantValue(Record):
             elif str(child) == self.wrong and self._is_target_field(pointer):
                 yield {"op": "replace", "path": pointer, "value": self._right_value_for(pointer)}
             else:
-                yield from self.operations(child, pointer)
+                yield from self.patch_operations(child, pointer)
 
     def _right_value_for(self, pointer: str) -> str | int:
         """Return the right value, as an int if the field at `pointer` holds a number."""
@@ -62,10 +62,10 @@ class MeantValue(Record):
         return int(self.right) if is_number else self.right
 
     def _is_target_field(self, pointer: str) -> bool:
-        return re.search(f"/({self.place or self.noun})$", pointer) is not None
+        return re.search(f"/({self.field_pattern or self.noun})$", pointer) is not None
 
     def apply_to_pod(self, pod: Pod) -> Pod:
-        patch = self.operations(as_document(pod.spec), "")
+        patch = self.patch_operations(as_document(pod.spec), "")
         return replace(pod, spec=apply_patch(pod.spec, patch))
 
 

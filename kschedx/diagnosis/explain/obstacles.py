@@ -14,7 +14,7 @@ from kschedx.diagnosis.explain.forecasts.if_pods_leave import PreemptionSummary
 from kschedx.diagnosis.explain.rejections.blockers import (
     Blocker,
     Combination,
-    blockers_of_all,
+    blockers_of_all_nodes,
 )
 from kschedx.diagnosis.explain.situation import Situation
 from kschedx.replay.engine.traces import NodeTrace, PluginResult
@@ -46,7 +46,7 @@ def obstacles_of(evidence: Evidence) -> Obstacles | None:
         return None
     rejection = evidence.attempt.held or evidence.attempt.prefilter
     traces, narrowing_plugins, node_names = filter_results(evidence)
-    blockers, combinations = blockers_of_all(traces, narrowing_plugins, node_names)
+    blockers, combinations = blockers_of_all_nodes(traces, narrowing_plugins, node_names)
     return Obstacles(rejection, blockers, combinations, evidence.preemption)
 
 

@@ -32,7 +32,7 @@ def down_workload(evidence: Evidence) -> ObjectName | None:
     if is_incomplete or is_hypothetical or not snapshot.read(Pod, workload.namespace):
         return None
 
-    if workload.ready_in_status or any(map(_may_serve, pods_of(snapshot, workload))):
+    if workload.reported_ready_pods or any(map(_may_serve, pods_of(snapshot, workload))):
         return None
     has_run_before = Period.of(workload, evidence.cluster) is not None
     return ObjectName.of(workload) if has_run_before else None

@@ -2,7 +2,7 @@
 
 An example of a remark is "n1 runs its maximum of 110 pods, although 3 of its 4 cpu are not
 requested". Diagnoses find such details in the *causes*, the typed reasons for which each node has
-rejected the pod. `Causes` looks these up by node and by type.
+rejected the pod. `CauseIndex` looks these up by node and by type.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -18,7 +18,7 @@ from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.traces import AlikeNodes
 
-NAMED_OBJECTS: Final = 20
+MAX_NAMED_OBJECTS: Final = 20
 """The maximum number of objects that a remark lists. Its `facts` then have the total number."""
 
 C = TypeVar("C", bound=Cause)
@@ -37,7 +37,7 @@ class Remark(Record):
 
 def make_remark(code: str, message: str, *objects: Object | None, **facts: Any) -> Remark:
     """Create a remark about the given objects, with the keyword arguments as its facts."""
-    existing = islice((item for item in objects if item is not None), NAMED_OBJECTS)
+    existing = islice((item for item in objects if item is not None), MAX_NAMED_OBJECTS)
     identities = tuple(dict.fromkeys(map(ObjectIdentity.of, existing)))  # without duplicates
     return Remark(code, message, facts, identities)
 
@@ -61,7 +61,7 @@ def deduplicate(remarks: Iterable[Remark]) -> tuple[Remark, ...]:
     return tuple(by_message.values())
 
 
-class Causes:
+class CauseIndex:
     """The reasons why a scheduling attempt rejected the pod, indexed by node and by type."""
 
     def __init__(self, attempt: Attempt) -> None:
@@ -82,7 +82,7 @@ class Causes:
 
     def examples(self, kind: type[C]) -> list[C]:
         """Return the causes of this type, once for all nodes that differ only in amounts."""
-        return self._traces.examples(kind)
+        return self._traces.example_causes(kind)
 
     def on_nodes(self, kind: type[C]) -> list[tuple[str, C]]:
         """Return (node name, cause) for each cause of this type or of a subclass.

@@ -12,7 +12,10 @@ from kschedx.base.caching import cached_for_last
 from kschedx.base.record import Record, replace
 from kschedx.diagnosis.explain.diagnoses.table import diagnose
 from kschedx.diagnosis.explain.evidence import Evidence, evidence_without_autoscaler
-from kschedx.diagnosis.explain.forecasts.if_pods_leave import outdated, what_if
+from kschedx.diagnosis.explain.forecasts.if_pods_leave import (
+    evaluate_what_ifs,
+    simulate_recreating_outdated,
+)
 from kschedx.diagnosis.explain.forecasts.waiting import WaitingSimulations
 from kschedx.diagnosis.explain.rejections.also_blocked import also_blocked
 from kschedx.diagnosis.explain.rejections.blockers import causes_of
@@ -24,8 +27,12 @@ from kschedx.diagnosis.explain.reported.placement import (
     terminating_victims,
 )
 from kschedx.model.api.node import Node
-from kschedx.model.api.pod import MIRROR, Pod
-from kschedx.model.cluster.attachments import Attached, attached_elsewhere, find_attachments
+from kschedx.model.api.pod import MIRROR_POD_ANNOTATION, Pod
+from kschedx.model.cluster.attachments import (
+    VolumeAttachmentState,
+    attached_elsewhere,
+    find_attachments,
+)
 from kschedx.model.cluster.device_claims import with_claims
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.pod_view import PodView
@@ -40,10 +47,10 @@ from kschedx.replay.engine.plugin import CycleError
 from kschedx.replay.engine.scheduler import Ability, Scheduler
 
 
-class Helpers(Record):
+class ReplayHelpers(Record):
     """The functions and simulations that the replays of all pods in one cluster share."""
 
-    other_pod: Callable[[Pod], Evidence]
+    replay_other_pod: Callable[[Pod], Evidence]
     """The function that replays another pod, such as a broken agent that this pod waits for."""
     waiting: WaitingSimulations | None
     """The simulator of what happens if nobody acts; None without one."""
@@ -57,7 +64,7 @@ def replay_pod(  # noqa: PLR0913 - two are options
     pod: Pod,
     cluster: ClusterView,
     scheduler: Scheduler,
-    helpers: Helpers,
+    helpers: ReplayHelpers,
     *,
     with_nodes: bool,
     with_drift: bool,
@@ -76,8 +83,8 @@ def replay_pod(  # noqa: PLR0913 - two are options
             untried,
             cluster,
             placement=placement,
-            replay_pod=helpers.other_pod,
-            waiting=helpers.waiting,
+            replay_pod=helpers.replay_other_pod,
+            waiting_simulations=helpers.waiting,
         )
 
     # If the nodes were not read, only a pod that the scheduler does not try can be explained.
@@ -92,16 +99,18 @@ def replay_pod(  # noqa: PLR0913 - two are options
     evidence = replace(
         _with_further_causes(attempt, cluster, scheduler, with_nodes=with_nodes),
         nomination=nomination_of(view, cluster, scheduler),
-        replay_pod=helpers.other_pod,
-        waiting=helpers.waiting,
+        replay_pod=helpers.replay_other_pod,
+        waiting_simulations=helpers.waiting,
         ignores_autoscaler=helpers.ignores_autoscaler,
         replay_autoscaler=helpers.autoscaler if new_node_may_help else None,
     )
     if Ability.BATCH in abilities:  # each scenario would schedule all pods again
         return evidence
-    scenarios = what_if(attempt, cluster, scheduler)
+    scenarios = evaluate_what_ifs(attempt, cluster, scheduler)
     if helpers.waiting is not None:
-        scenarios = replace(scenarios, outdated=outdated(attempt, helpers.waiting))
+        scenarios = replace(
+            scenarios, outdated=simulate_recreating_outdated(attempt, helpers.waiting)
+        )
     evidence = replace(
         evidence, what_if=scenarios, replay_in=partial(evidence_without_autoscaler, scheduler)
     )
@@ -165,7 +174,7 @@ def as_new_pod(pod: Pod, cluster: ClusterView) -> tuple[PodView, ClusterView]:
 
 
 @cached_for_last
-def _attachments(snapshot: Snapshot) -> Mapping[str, Attached]:
+def _attachments(snapshot: Snapshot) -> Mapping[str, VolumeAttachmentState]:
     """Return where the volumes are attached. This is computed once for all pods of a snapshot."""
     return find_attachments(snapshot, snapshot.all(Pod).values())
 
@@ -202,7 +211,7 @@ def _with_drift(
         return unknown_because("the input lacks fields that decide it")
     if scheduler is None:
         return unknown_because("it is only checked if the pod is named")
-    if MIRROR in pod.metadata.annotations:
+    if MIRROR_POD_ANNOTATION in pod.metadata.annotations:
         return unknown_because("it is a static pod")
     new_pod, cluster_without_pod = as_new_pod(pod, cluster)
     if not scheduler.serves(new_pod):
@@ -211,7 +220,7 @@ def _with_drift(
         return unknown_because(f"the replay of {scheduler.name} does not check single nodes")
     try:
         rules = scheduler.rules(new_pod, cluster_without_pod)
-        verdicts = rules.drift_on(cluster_without_pod.nodes[placement.node])
+        verdicts = rules.verdicts_on_own_node(cluster_without_pod.nodes[placement.node])
     except CycleError as error:
         return unknown_because(str(error))
     certain = [verdict for verdict in verdicts if verdict.outcome is not FilterResult.NOT_CHECKED]

@@ -17,7 +17,12 @@ from kschedx.model.cluster.operated.pod_sets import (
     with_value,
     zone_requirement,
 )
-from kschedx.model.cluster.operators import Operated, operator_of_pod, part_of, whole_resource
+from kschedx.model.cluster.operators import (
+    OperatorResource,
+    operator_of_pod,
+    part_name_of,
+    whole_resource,
+)
 from kschedx.model.cluster.ownership import controller_chain
 from kschedx.model.cluster.template_differences import (
     PlacementRule,
@@ -35,7 +40,7 @@ from kschedx.model.snapshot.snapshot import Snapshot
 class StatedRules(Record):
     """The node rules that a custom resource states for one of its pods."""
 
-    source: Operated
+    source: OperatorResource
     """The pod's custom resource, or the larger resource from which it inherits its placement."""
     paths: dict[PlacementRule, str]
     """The field of each rule, such as "spec.affinity.nodeSelector"."""
@@ -68,7 +73,7 @@ def stated_rules(pod: Pod, snapshot: Snapshot) -> StatedRules | None:
     may_have_changed = any(
         resource.metadata.generation != 1 for resource in (own_resource, stating_resource)
     )
-    part = part_of(source, pod)
+    part = part_name_of(source, pod)
     paths = _node_rule_paths(stating_resource, part)
     top_resource = _find_readable_resource(whole_resource(source, pod), pod, snapshot)
     if top_resource:
@@ -76,7 +81,7 @@ def stated_rules(pod: Pod, snapshot: Snapshot) -> StatedRules | None:
     return StatedRules(source, paths, may_have_changed)
 
 
-def _can_compare(pod: Pod, source: Operated) -> bool:
+def _can_compare(pod: Pod, source: OperatorResource) -> bool:
     """Return whether kschedx knows all fields of `source` that can give this pod a node rule."""
     labels = COMPARED_PODS.get((source.group, source.kind))
     if labels is None:
@@ -113,7 +118,7 @@ def _node_rules_for(setting: str, value: object) -> list[PlacementRule]:
     return node_rules(convert(with_value({}, f"spec.{setting}", value), Pod))
 
 
-def with_resource(
+def with_custom_resource_differences(
     differences: TemplateDifferences, pod: Pod, snapshot: Snapshot
 ) -> TemplateDifferences:
     """Extend `differences` by the pod's node rules that its custom resource does not state.
@@ -148,7 +153,9 @@ def with_resource(
     )
 
 
-def _find_readable_resource(name: Operated, pod: Pod, snapshot: Snapshot) -> CustomResource | None:
+def _find_readable_resource(
+    name: OperatorResource, pod: Pod, snapshot: Snapshot
+) -> CustomResource | None:
     """Return the custom resource; None if the snapshot lacks it or has unreadable fields in it."""
     resource = snapshot.custom_resource(name.group, name.kind, pod.namespace, name.name)
     return None if resource is None or resource.unreadable_paths() else resource

@@ -54,7 +54,7 @@ class Repair(Record):
         if replay_autoscaler is None:
             return after
         after = replace(after, replay_autoscaler=replay_autoscaler, autoscaler=evidence.autoscaler)
-        return None if replay_autoscaler(pod).adds else after
+        return None if replay_autoscaler(pod).adds_node else after
 
     def _repaired_cluster(self, evidence: Evidence) -> ClusterView:
         """Return the cluster with the changed nodes, and the pod's waiting replicas changed too."""
@@ -70,7 +70,7 @@ class Repair(Record):
         return cluster
 
 
-def repair_by(correct: Callable[[Pod], Pod]) -> Repair:
+def repair_by_correction(correct: Callable[[Pod], Pod]) -> Repair:
     """Return the repair in which the function `correct` has corrected values in the pod."""
     return Repair("even with that corrected", correct)
 
@@ -82,7 +82,7 @@ def repair_of_nodes(evidence: Evidence) -> Repair | None:
     neither case applies, or if one of the nodes has no further cause and so would take the pod.
     """
     # A stage is a category of causes. STATE is that of cordoned, unhealthy and starting nodes.
-    stages = {group.stage for group in evidence.left}
+    stages = {group.stage for group in evidence.remaining_groups}
     nodes = evidence.funnel.remaining_nodes
     if stages not in ({FunnelStage.TAINTS}, {FunnelStage.STATE}):
         return None
@@ -143,7 +143,7 @@ def short_clause(evidence: Evidence) -> str:
     `evidence` is about the pod after the repair. The clause ends the first sentence of the answer.
     It is empty if the cause cannot be said in a few words.
     """
-    groups = evidence.left
+    groups = evidence.remaining_groups
     causes = [cause for group in groups for cause in group.causes.values()]  # one for each node
     if len(groups) == 1 and all(map(exceeds_node, causes)):
         cause = causes[0]

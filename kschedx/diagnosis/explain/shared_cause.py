@@ -1,9 +1,9 @@
 """Decides which Pending pods have the same cause, and so share one entry in an overview.
 
 The list of all Pending pods has one entry for 40 pods that wait for the same full pool. Its text is
-the `shared_reason` of their diagnosis, and must be true of each of them. So `shared_cause` builds a
-key from every value that this text names, and pods with equal keys share the entry. The *facts* of
-a diagnosis are the fields of its class.
+the `shared_reason` of their diagnosis, and must be true of each of them. So `shared_cause_key`
+builds a key from every value that this text names, and pods with equal keys share the entry. The
+*facts* of a diagnosis are the fields of its class.
 """
 
 from collections.abc import Callable, Hashable, Mapping
@@ -178,7 +178,9 @@ def _lacking_resources(evidence: Evidence, _: Any) -> Hashable:
 
 def _last_obstacle(evidence: Evidence, _: Any) -> Hashable:
     """Return a key for the cause on the nodes that pass the most checks; () if there are none."""
-    return tuple((group.cause.code, group.cause.subject()) for group in evidence.left[-1:])
+    return tuple(
+        (group.cause.code, group.cause.subject()) for group in evidence.remaining_groups[-1:]
+    )
 
 
 def _holders_of_port(evidence: Evidence, diagnosis: Any) -> Hashable:
@@ -204,7 +206,7 @@ def _pods_that_end(evidence: Evidence, _: Any) -> Hashable:
 
 
 def _container_progress(evidence: Evidence, _: Any) -> Hashable:
-    return evidence.pod.runs_its_containers, evidence.pod.has_started_container
+    return evidence.pod.all_containers_running, evidence.pod.has_started_container
 
 
 def _gate_or_gate_names(_: Evidence, diagnosis: Any) -> Hashable:
@@ -251,7 +253,7 @@ fact. Each function gets the evidence and the diagnosis.
 """
 
 
-def shared_cause(
+def shared_cause_key(
     diagnosis: Diagnosis, evidence: Evidence, lead: Lead | None, *, only_lead: bool
 ) -> Hashable:
     """Return a key that is equal for the pods or workloads that have the same cause.
@@ -301,10 +303,10 @@ def _autoscaler_obstacle_key(scale_up: ScaleUpReport) -> Hashable:
     """Return what keeps the autoscaler from adding a node. The amounts of a limit do not count."""
     if scale_up.obstacle is Obstacle.LIMIT:
         return scale_up.autoscaler, scale_up.obstacle
-    return autoscaler_reaction(scale_up)
+    return autoscaler_reaction_key(scale_up)
 
 
-def autoscaler_reaction(scale_up: ScaleUpReport | None) -> Hashable:
+def autoscaler_reaction_key(scale_up: ScaleUpReport | None) -> Hashable:
     """Return a value that is equal for pods that an autoscaler treats alike."""
     if scale_up is None:
         return None
@@ -312,5 +314,5 @@ def autoscaler_reaction(scale_up: ScaleUpReport | None) -> Hashable:
     if (event := scale_up.event) is not None:
         return *common, event.reason, event.taint, event.mismatch
     forecast = scale_up.forecast
-    nearest = None if forecast.node else forecast.nearest
+    nearest = None if forecast.node else forecast.likeliest_group
     return *common, forecast.trouble, forecast.reason, nearest and (nearest.name, nearest.reason)

@@ -212,7 +212,9 @@ def _is_capacity_cause(cause: Cause) -> bool:
         return False  # the capacity is unknown, which does not mean that none is left
     if isinstance(cause, TOO_FEW_DEVICES.if_loaded):
         # A node without any matching device has the wrong hardware, not too little of it.
-        return bool(cause.lacking) and all(request.matching_count for request in cause.lacking)
+        return bool(cause.unmet_requests) and all(
+            request.matching_count for request in cause.unmet_requests
+        )
     return isinstance(cause, _CAPACITY_CAUSES)
 
 
@@ -228,5 +230,7 @@ def _remains_on_emptied_node(cause: Cause, node: NodeView) -> bool:
     if isinstance(cause, TooManyPods):
         return cause.allocatable < 1
     if isinstance(cause, TOO_FEW_DEVICES.if_loaded):
-        return any(request.matching_count < (request.count or 1) for request in cause.lacking)
+        return any(
+            request.matching_count < (request.count or 1) for request in cause.unmet_requests
+        )
     return isinstance(cause, VolumeLimitReached) and cause.adding > cause.limit

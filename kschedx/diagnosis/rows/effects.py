@@ -29,9 +29,11 @@ _DISRUPTIONS: Final = {
     Disruption.NODE_LOST: "lost with a node",
 }
 _HARMS: Final[Mapping[tuple[str, str], Callable[[Effect], object]]] = {
-    ("stays down", "stay down"): lambda effect: effect.is_short and not effect.after.max,
-    ("stays short", "stay short"): lambda effect: effect.is_surely_short,
-    ("may stay short", "may stay short"): lambda effect: effect.is_short,
+    ("stays down", "stay down"): lambda effect: (
+        effect.ends_with_fewer_pods and not effect.after.max
+    ),
+    ("stays short", "stay short"): lambda effect: effect.always_ends_with_fewer_pods,
+    ("may stay short", "may stay short"): lambda effect: effect.ends_with_fewer_pods,
     ("is down for {down}", "are down for up to {down}"): lambda effect: (
         effect.goes_down and not effect.lowest.max
     ),
@@ -84,7 +86,7 @@ def has_table(effects: Sequence[Effect]) -> bool:
     return any(effect.is_serious and effect.is_bystander for effect in effects)
 
 
-def table_of(
+def effect_table(
     effects: Sequence[Effect], risks: Mapping[Owner, Sequence[str]] | None = None
 ) -> EffectTable:
     """Return the table of effects.
@@ -163,7 +165,7 @@ def _summarize_hidden(hidden: Sequence[Effect], at_risk: Container[Owner]) -> It
 
 def _only_dips(effect: Effect) -> bool:
     """Return whether a workload has fewer Ready pods for a time, and suffers nothing worse."""
-    return effect.dips and not (effect.is_serious or effect.is_short)
+    return effect.dips and not (effect.is_serious or effect.ends_with_fewer_pods)
 
 
 def _describe_longest_dip(effects: Sequence[Effect]) -> str:
@@ -197,15 +199,19 @@ def loss_clause(effects: Sequence[Effect]) -> str:
     only_preempted = all(effect.disruptions == (Disruption.PREEMPTED,) for effect in harmed)
     if len(harmed) == 1:
         effect = harmed[0]
-        if only_preempted and effect.workload.kind == BARE_POD and effect.is_surely_short:
+        if (
+            only_preempted
+            and effect.workload.kind == BARE_POD
+            and effect.always_ends_with_fewer_pods
+        ):
             return (
                 f"it preempts {effect_workload_name(effect)}, "
                 "which has no controller to bring it back"
             )
         because = ", because of preemption" if only_preempted else ""
-        return f"{ends_with(effect)}{because}"
+        return f"{describe_end_state(effect)}{because}"
 
-    sure_count = sum(effect.is_surely_short for effect in harmed)
+    sure_count = sum(effect.always_ends_with_fewer_pods for effect in harmed)
     workloads = format_range(sure_count, len(harmed), format_count(len(harmed), "workload"))
     verb = "end" if sure_count else "may end"
     if down := [effect for effect in harmed if effect.ends_down]:
@@ -225,17 +231,17 @@ def _join_few_workloads(effects: Sequence[Effect]) -> str:
     return join_few_names([_name(effect) for effect in effects])
 
 
-def ends_with(effect: Effect) -> str:
+def describe_end_state(effect: Effect) -> str:
     """Return a clause such as "Deployment shop/web ends with 2 of 3 pods Ready"."""
     name = effect_workload_name(effect)
     after = effect.after
     if effect.workload.kind == BARE_POD:
-        fate = "has no controller and does not" if effect.is_surely_short else "may not"
+        fate = "has no controller and does not" if effect.always_ends_with_fewer_pods else "may not"
         return f"{name} {fate} come back"
-    if not effect.is_surely_short:
+    if not effect.always_ends_with_fewer_pods:
         after = Range.of(after.min)  # "may end with" names only the worst case
     count = f"{format_range(after.min, after.max)} of {effect.before} pods Ready"
-    verb = "ends" if effect.is_surely_short else "may end"
+    verb = "ends" if effect.always_ends_with_fewer_pods else "may end"
     return f"{name} {verb} with {count if after.max else 'no Ready pod'}"
 
 

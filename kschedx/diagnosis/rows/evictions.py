@@ -28,7 +28,7 @@ from kschedx.model.cluster.clock import age_of, format_roughly
 from kschedx.model.cluster.names import relative_name
 from kschedx.model.cluster.ownership import workload_kind
 from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.restart_groups import stopped_with
+from kschedx.model.cluster.restart_groups import pods_stopped_with
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.model.snapshot.unknown_fields import PRIORITY
@@ -55,8 +55,8 @@ def eviction_rows(
 
 def rows_beside_table(outcome: Outcome, naming: Naming) -> Iterator[Row]:
     """Yield the rows on preemption for an answer whose table already lists the harmed workloads."""
-    harm = _without_own_pods(outcome.named_harm, outcome)
-    restart_group = group_clause(outcome.victims, naming.cluster.snapshot, naming.namespace)
+    harm = _without_own_pods(outcome.harm_to_name, outcome)
+    restart_group = restart_group_clause(outcome.victims, naming.cluster.snapshot, naming.namespace)
     for text in filter(
         None,
         (
@@ -80,7 +80,7 @@ def _doubt_rows(outcome: Outcome, naming: Naming) -> Iterator[Row]:
     """Yield the rows on what could not be checked about the evictions."""
     if outcome.victims and not naming.cluster.snapshot.read(PodDisruptionBudget):
         yield Row(Label.UNSURE, "disruption budgets were not read")
-    if not all(loss.is_known for loss in outcome.named_returns.losses):
+    if not all(loss.is_known for loss in outcome.harm_for_returning_pods.losses):
         yield Row(Label.UNSURE, "whether the evicted pods come back was not checked")
 
 
@@ -96,7 +96,7 @@ def priority_rows(outcome: Outcome, naming: Naming) -> Iterator[Row]:
 
 def all_victims(outcome: Outcome, naming: Naming) -> str:
     """Return who is preempted in one phrase, such as "evicts 5 pods of a, b and c"."""
-    return f"evicts {describe_victims(outcome.named_harm, naming, varies=outcome.has_range)}"
+    return f"evicts {describe_victims(outcome.harm_to_name, naming, varies=outcome.has_range)}"
 
 
 def describe_victims(harm: Harm, naming: Naming, *, varies: bool = False) -> str:
@@ -129,11 +129,11 @@ def _without_own_pods(harm: Harm, outcome: Outcome) -> Harm:
 
 def _victims_and_fates(outcome: Outcome, naming: Naming) -> Iterator[str]:
     """Yield the texts on who is evicted, and on all that follows from the evictions."""
-    if not outcome.named_harm.losses:
+    if not outcome.harm_to_name.losses:
         return
-    harm = _without_own_pods(outcome.named_harm, outcome)
+    harm = _without_own_pods(outcome.harm_to_name, outcome)
     # This equals `harm`, unless timing decides how many victims get a node again.
-    harm_for_fates = _without_own_pods(outcome.named_returns, outcome)
+    harm_for_fates = _without_own_pods(outcome.harm_for_returning_pods, outcome)
     if len(harm.losses) > MAX_NAMES_LISTED or harm_for_fates != harm:
         if harm.losses:
             yield f"evicts {describe_victims(harm, naming, varies=outcome.has_range)}"
@@ -147,7 +147,7 @@ def _victims_and_fates(outcome: Outcome, naming: Naming) -> Iterator[str]:
             yield f"evicts {_format_victim_count(harm)} in all, and timing decides which"
     yield from _describe_wait_for_node(harm, outcome)
     yield from _describe_lost_work(harm, naming)
-    for loss in outcome.named_harm.losses:
+    for loss in outcome.harm_to_name.losses:
         if loss not in harm.losses:
             count = format_range(loss.fewest, loss.most)
             yield f"evicts {count} of its own old pods, which the rollout replaces anyway"
@@ -163,7 +163,7 @@ def _further_victims(harm: Harm, outcome: Outcome, naming: Naming) -> Iterator[s
     elif at_risk := outcome.also_at_risk:
         alternatives = [_describe_pods_of(workload, naming) for workload in at_risk]
         yield f"may evict {join_few_names(alternatives, 'or')} instead"
-    if clause := group_clause(outcome.victims, naming.cluster.snapshot, naming.namespace):
+    if clause := restart_group_clause(outcome.victims, naming.cluster.snapshot, naming.namespace):
         yield clause
 
 
@@ -203,7 +203,7 @@ def _describe_fates(harm: Harm, named: Harm, naming: Naming) -> Iterator[str]:
     if len(partly_down) <= MAX_NAMES_LISTED:
         yield from (_describe_pending_pods(loss, naming) for loss in partly_down)
         return
-    _, most_pending = harm.of_controllers
+    _, most_pending = harm.most_evicted_with_controller
     text = f"leaves up to {format_count(most_pending, 'evicted pod')} without a node"
     if len(named.losses) == 1 and named.losses[0].most_pending:
         text += f", such as one of {workload_in_words(named.losses[0].workload, naming)}"
@@ -286,13 +286,13 @@ def work_seconds(pod: Pod, cluster: ClusterView) -> int:
     return age_of(pod.status.start_time if is_job else None, cluster.calendar) or 0
 
 
-def group_clause(keys: Sequence[str], snapshot: Snapshot, namespace: str = "") -> str:
+def restart_group_clause(keys: Sequence[str], snapshot: Snapshot, namespace: str = "") -> str:
     """Return words such as "also stops a/b of the same group"; empty if no other pod stops.
 
     Some controllers, such as LeaderWorkerSet, restart a whole group if one of its pods is deleted.
     `keys` names the deleted pods, and `namespace` is left out of the names in the result.
     """
-    is_certain_by_key = stopped_with(keys, snapshot)
+    is_certain_by_key = pods_stopped_with(keys, snapshot)
     placed = [key for key in is_certain_by_key if snapshot.all(Pod)[key].spec.node_name]
     if not placed:
         return ""

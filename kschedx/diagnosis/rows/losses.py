@@ -8,7 +8,7 @@ simulated drain does to one workload. A workload "is short" if it ends with fewe
 from collections.abc import Iterator, Sequence
 
 from kschedx.base.words import MAX_NAMES_LISTED, inflect, noun_and_names
-from kschedx.diagnosis.rows.effects import ends_with
+from kschedx.diagnosis.rows.effects import describe_end_state
 from kschedx.diagnosis.rows.evictions import describe_workloads
 from kschedx.diagnosis.rows.naming import Naming
 from kschedx.diagnosis.rows.row import Label, Row
@@ -36,11 +36,13 @@ def loss_rows(
         else:
             yield harm_row(f"{prefix}{len(group)} workloads {plural} {rest}: {names}")
 
-    short = [effect for effect in effects if effect.is_short and effect.is_serious]
+    short = [effect for effect in effects if effect.ends_with_fewer_pods and effect.is_serious]
     if len(short) <= MAX_NAMES_LISTED:
         for effect in short:
             has_pending_pods = effect.unplaced and effect.workload.kind != BARE_POD
-            yield harm_row(f"{prefix}{ends_with(effect)}{suffix if has_pending_pods else ''}")
+            yield harm_row(
+                f"{prefix}{describe_end_state(effect)}{suffix if has_pending_pods else ''}"
+            )
     else:
         checked = [effect for effect in short if not effect.not_checked]
         unchecked = [effect for effect in short if effect.not_checked]
@@ -83,7 +85,7 @@ def lost_data_rows(
 def doubt_rows(effects: Sequence[Effect]) -> Iterator[Row]:
     """Yield the first reason why it is not known whether evicted pods come back, if any."""
     for effect in effects:
-        if effect.not_checked and effect.is_short:
+        if effect.not_checked and effect.ends_with_fewer_pods:
             yield Row(Label.UNSURE, effect.not_checked)
             return
 

@@ -21,7 +21,7 @@ def both_or_all(count: int) -> str:
     return inflect(count - 1, "both", f"all {count}")
 
 
-def scheduled_pods(outcome: Outcome) -> str:
+def describe_scheduled_pods(outcome: Outcome) -> str:
     """Return how many of the waiting pods get a node, as in "all 5 waiting pods are scheduled"."""
     fewest = outcome.placed
     most = outcome.best.placed
@@ -34,7 +34,7 @@ def scheduled_pods(outcome: Outcome) -> str:
     return f"{count} of the {waiting} waiting pods {inflect(most, 'is', 'are')} scheduled"
 
 
-def growth(outcome: Outcome) -> str:
+def describe_added_nodes(outcome: Outcome) -> str:
     """Return words such as "Karpenter adds 2 nodes"; empty if no autoscaler adds any."""
     fewest, most = sorted((outcome.added_count, outcome.best.added_count))
     names = join_names(sorted({pool.autoscaler for pool in outcome.added_nodes}))

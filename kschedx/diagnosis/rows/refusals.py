@@ -49,13 +49,15 @@ def refusal_rows(
     if (report := refusal.report) is not None:
         event = report.occurrences(calendar) if calendar else report.reason
         event += f" of {refusal.reporter}" if refusal.reporter else ""
-        yield Row(Label.REPORTED, f"{event}{report.with_words}", source=report.source)
+        yield Row(Label.REPORTED, f"{event}{report.quote_suffix}", source=report.source)
     elif isinstance(refusal, QuotaRefusal) and refusal.need:
         if not refusal.is_miscounted:
             yield from _quota_rows(refusal, count)
     elif isinstance(refusal, SecurityRefusal):
-        if refusal.injected:
-            text = f"the capability NET_ADMIN, for the injected container {refusal.injected}"
+        if refusal.injected_container:
+            text = (
+                f"the capability NET_ADMIN, for the injected container {refusal.injected_container}"
+            )
             yield Row(Label.NEEDS, text)
         yield Row(Label.FOUND, f'it objects to "{refusal.reasons}"')
     else:
@@ -73,9 +75,9 @@ def class_rows(refusal: CreationRefusal, snapshot: Snapshot) -> Iterator[Row]:
 
 def _resource_rows(refusal: ResourceRefusal) -> Iterator[Row]:
     """Yield the row on requests or limits that break a bound, or that clash with a default."""
-    if refusal.bound:
-        yield Row(Label.LIMIT, f"{refusal.asked}, but {refusal.bound}")
-    elif refusal.name and not refusal.injected:
+    if refusal.bound_text:
+        yield Row(Label.LIMIT, f"{refusal.violation_text}, but {refusal.bound_text}")
+    elif refusal.name and not refusal.injected_container:
         text = f"the template sets no limit, so it gets the default of LimitRange {refusal.name}"
         yield Row(Label.FOUND, text)
 

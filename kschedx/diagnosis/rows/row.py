@@ -117,7 +117,7 @@ def result_row(text: str) -> Row:
     return Row(Label.RESULT, f"{text} (simulated)", is_replayed=True)
 
 
-def not_simulated(text: str = "") -> Row:
+def not_simulated_row(text: str = "") -> Row:
     """Return the Result row of a change that no simulation has tested."""
     return Row(Label.RESULT, f"{text} (not simulated)" if text else "not simulated")
 

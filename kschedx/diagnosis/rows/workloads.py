@@ -20,7 +20,7 @@ def max_unavailable_row(limit: int) -> Row:
     return Row(Label.STRATEGY, text)
 
 
-def what_was_read(item: Object, snapshot: Snapshot) -> Iterator[Row]:
+def rows_on_what_was_read(item: Object, snapshot: Snapshot) -> Iterator[Row]:
     """Yield rows on where kschedx has looked for the reason why a workload lacks pods."""
     # A workload that exists only in a manifest has no status and no events.
     is_stored = snapshot.get(type(item), key_of(item)) is not None

@@ -1,8 +1,8 @@
 """Hashes immutable API values, and applies the change made to one value to a similar value.
 
 For example, the pods of one operator may each have a slightly different template. If the user
-raises the memory request in one template, `carry_over` makes the same change in another template
-and keeps its other differences.
+raises the memory request in one template, `three_way_merge` makes the same change in another
+template and keeps its other differences.
 """
 
 from typing import Any, TypeVar, cast
@@ -21,7 +21,7 @@ def fingerprint(item: Struct) -> str:
     return hashlib.sha256(msgspec.json.encode(item, order="sorted")).hexdigest()[:10]
 
 
-def carry_over(before: T, after: T, current: T) -> T:
+def three_way_merge(before: T, after: T, current: T) -> T:
     """Return `current` with the changes that lead from `before` to `after`: a three-way merge.
 
     Maps are compared by key. Lists are compared by the names of their items, or as sets if some
@@ -49,7 +49,7 @@ def _merge_structs(before: Any, after: Struct, current: Struct) -> Struct:
     if before is None:  # an optional section that the change has added
         before = struct_type()
     field_versions = zip(*map(msgspec.structs.astuple, (before, after, current)), strict=True)
-    merged_values = (carry_over(*versions) for versions in field_versions)
+    merged_values = (three_way_merge(*versions) for versions in field_versions)
     return struct_type(**dict(zip(current.__struct_fields__, merged_values, strict=True)))
 
 
@@ -58,7 +58,7 @@ def _merge_maps(before: Any, after: Any, current: dict[Any, Any]) -> dict[Any, A
     merged = {key: value for key, value in current.items() if key in after or key not in before}
     for key, value in after.items():
         if key in merged:
-            merged[key] = carry_over(before.get(key), value, merged[key])
+            merged[key] = three_way_merge(before.get(key), value, merged[key])
         elif before.get(key) != value:
             merged[key] = value
     return merged

@@ -11,12 +11,12 @@ from typing import Final
 
 from kschedx.model.api.meta import Struct
 
-STATUS_MAP: Final = "cluster-autoscaler-status"
+STATUS_CONFIG_MAP: Final = "cluster-autoscaler-status"
 """The ConfigMap in which Cluster Autoscaler stores its status, under the key "status"."""
 INITIALIZING: Final = "Initializing"
-SCALE_UP_DELAY: Final = "cluster-autoscaler.kubernetes.io/pod-scale-up-delay"
+SCALE_UP_DELAY_ANNOTATION: Final = "cluster-autoscaler.kubernetes.io/pod-scale-up-delay"
 """The annotation with the age that a pod must have before a node is added for it."""
-DAEMON_POD: Final = "cluster-autoscaler.kubernetes.io/daemonset-pod"
+DAEMON_POD_ANNOTATION: Final = "cluster-autoscaler.kubernetes.io/daemonset-pod"
 """The annotation of a pod that runs on every node, although no DaemonSet owns it."""
 
 

@@ -36,13 +36,13 @@ class Event(Object, frozen=True, kw_only=True):
     series: EventSeries | None = None
 
     @property
-    def seen_at(self) -> str:
+    def last_seen_at(self) -> str:
         """Timestamp of the event's last occurrence; empty if it has none."""
         last_in_series = self.series.last_observed_time if self.series is not None else None
         return last_in_series or self.last_timestamp or self.event_time or ""
 
     @property
-    def times(self) -> int:
+    def occurrences(self) -> int:
         """The number of times that the event has occurred; at least 1."""
         return max(self.count, self.series.count if self.series is not None else 0, 1)
 

@@ -14,7 +14,7 @@ from typing import Final
 
 from kschedx.model.api.feature_gate_table import COLUMNS, TABLE
 
-REPLAYED: Final = frozenset(
+REPLAYED_GATES: Final = frozenset(
     """
     DRAAdminAccess DRAConsumableCapacity DRADeviceBindingConditions DRADeviceTaintRules
     DRADeviceTaints DRAExtendedResource DRAFractionalCapacityRange DRAPartitionableDevices
@@ -45,16 +45,16 @@ DEVICE_GATES: Final[Mapping[str, Container[int]]] = {
 If one of these gates is on in any other version, the pods that need devices are not checked.
 """
 
-RESIZE_PREEMPTION: Final = "InPlacePodVerticalScalingSchedulerPreemption"
+RESIZE_PREEMPTION_GATE: Final = "InPlacePodVerticalScalingSchedulerPreemption"
 """The gate that lets a deferred in-place resize preempt pods. Those evictions are not checked."""
 
 _GROUP_GATES: Final = ("GangScheduling", "GenericWorkload")
 """The gates for gang scheduling. If a member of a pod group fits by itself, it is not checked."""
 
-RELEVANT: Final = REPLAYED.union(DEVICE_GATES, _GROUP_GATES, [RESIZE_PREEMPTION])
+RELEVANT_GATES: Final = REPLAYED_GATES.union(DEVICE_GATES, _GROUP_GATES, [RESIZE_PREEMPTION_GATE])
 """The gates that affect scheduling and that a user can set."""
 
-REFUSED: Final[Mapping[str, bool]] = {
+REFUSED_GATE_VALUES: Final[Mapping[str, bool]] = {
     "AllAlpha": True,
     "AllBeta": True,
     "LogarithmicScaleDown": False,
@@ -67,7 +67,7 @@ REFUSED: Final[Mapping[str, bool]] = {
 None of these values is a default.
 """
 
-HISTORIES: Final[Mapping[str, str]] = {
+GATE_HISTORIES: Final[Mapping[str, str]] = {
     gate: states
     # A row of the table is a string of states, followed by one or more lines of gate names.
     for states, gates in re.findall(r"(?m)^([-01tf]+)((?: .+\n)+)", TABLE)
@@ -87,7 +87,7 @@ def states_until(gate: str, minor: int, patch: int | None) -> str:
     """
     # The tuple (36,) sorts after every (35, patch) and before (36, 0).
     release = (minor + 1,) if patch is None else (minor, patch)
-    return HISTORIES[gate][: bisect_right(COLUMNS, release)]
+    return GATE_HISTORIES[gate][: bisect_right(COLUMNS, release)]
 
 
 @cache

@@ -14,7 +14,7 @@ _ITEM_KEYS: Final = ("name", "containerPort", "port", "mountPath", "devicePath",
 """The fields that can hold the NAME of a list's item. Kubernetes uses them as merge keys."""
 
 
-def is_item(step: str) -> bool:
+def is_list_step(step: str) -> bool:
     """Return whether a step of a path stands for an item of a list."""
     return step.startswith("[")
 
@@ -31,12 +31,12 @@ def _find_index(items: list[Any], step: str) -> int | None:
 
 def _find_key(value: Any, step: str) -> Any:
     """Return the key or index in `value` that a step refers to; None if `value` lacks it."""
-    if isinstance(value, list) and is_item(step):
+    if isinstance(value, list) and is_list_step(step):
         return _find_index(value, step)
     return step if isinstance(value, dict) and step in value else None
 
 
-def address_in(document: Any, path: Path) -> tuple[str | int, ...]:
+def resolve_path_keys(document: Any, path: Path) -> tuple[str | int, ...]:
     """Turn a path into plain keys and indexes, such as ("spec", "containers", 0, "image").
 
     The result ends before the first step that the document lacks.
@@ -46,7 +46,7 @@ def address_in(document: Any, path: Path) -> tuple[str | int, ...]:
     key = _find_key(document, path[0])
     if key is None:
         return ()
-    return key, *address_in(document[key], path[1:])
+    return key, *resolve_path_keys(document[key], path[1:])
 
 
 def field_at(document: Any, path: Path) -> Any:
@@ -69,14 +69,14 @@ def with_field(document: Any, path: Path, value: Any) -> Any:
     step = path[0]
     key = _find_key(document, step)
     if key is None:
-        is_inside_missing_item = is_item(step) and len(path) > 1
+        is_inside_missing_item = is_list_step(step) and len(path) > 1
         if value is None or is_inside_missing_item:
             return document
 
     old_child = None if key is None else document[key]
     new_child = with_field(old_child, path[1:], value)
     removes_child = value is None and not new_child
-    if is_item(step):
+    if is_list_step(step):
         items = document if isinstance(document, list) else []
         index = len(items) if key is None else key
         replacement = [] if removes_child else [new_child]

@@ -16,7 +16,7 @@ class ScaleTarget(Struct, frozen=True):
     kind: str = ""
     name: str = ""
 
-    def names_kind(self, kind: str) -> bool:
+    def refers_to_kind(self, kind: str) -> bool:
         """Return whether the target is of this kind. client-go also accepts it in lower case."""
         return self.kind in (kind, kind.lower())
 

@@ -24,7 +24,7 @@ def json_patch(before: Struct, after: Struct, path: str = "") -> tuple[Operation
     `path` is the location of the value in the patched document. Lists are patched item by item,
     because items may have fields that kschedx does not read.
     """
-    return tuple(operations(as_document(before), as_document(after), path))
+    return tuple(diff_documents(as_document(before), as_document(after), path))
 
 
 def as_document(value: Struct) -> Any:
@@ -32,7 +32,7 @@ def as_document(value: Struct) -> Any:
     return msgspec.json.decode(msgspec.json.encode(value))
 
 
-def operations(before: Any, after: Any, path: str = "") -> Iterator[Operation]:
+def diff_documents(before: Any, after: Any, path: str = "") -> Iterator[Operation]:
     """Yield the JSON patch that turns one plain JSON value into another."""
     if before == after:
         return
@@ -43,7 +43,7 @@ def operations(before: Any, after: Any, path: str = "") -> Iterator[Operation]:
         for key, value in after.items():
             child_path = f"{path}/{escape_key(key)}"
             if key in before:
-                yield from operations(before[key], value, child_path)
+                yield from diff_documents(before[key], value, child_path)
             else:
                 yield {"op": "add", "path": child_path, "value": value}
     elif isinstance(before, list) and isinstance(after, list):
@@ -60,7 +60,7 @@ def _list_operations(items: list[Any], after: list[Any], path: str) -> Iterator[
         yield from _reorder_items(items, after, path)
     # Patch the remaining items in place, and append those that are still missing.
     for index, (old, new) in enumerate(zip(items, after, strict=False)):
-        yield from operations(old, new, f"{path}/{index}")
+        yield from diff_documents(old, new, f"{path}/{index}")
     for item in after[len(items) :]:
         yield {"op": "add", "path": f"{path}/-", "value": item}
 
@@ -114,7 +114,7 @@ def escape_key(key: str) -> str:
     return key.replace("~", "~0").replace("/", "~1")
 
 
-def patched(document: Any, patch: Iterable[Operation]) -> Any:
+def patched_document(document: Any, patch: Iterable[Operation]) -> Any:
     """Return a copy of the JSON data with the patch applied; None if a path does not exist.
 
     Operations of the kind "test" are skipped.
@@ -143,7 +143,7 @@ def patched(document: Any, patch: Iterable[Operation]) -> Any:
 
 def apply_patch(value: T, patch: Iterable[Operation]) -> T:
     """Return a copy of an API value with the patch applied; unchanged if a path is missing."""
-    document = patched(as_document(value), patch)
+    document = patched_document(as_document(value), patch)
     return value if document is None else msgspec.convert(document, type(value))
 
 

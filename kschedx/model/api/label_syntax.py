@@ -15,7 +15,7 @@ from typing import Final
 
 from kschedx.base.lazy_regex import lazy_compile
 
-WORDING: Final = 35
+CURRENT_WORDING_MINOR: Final = 35
 """The minor version that has introduced the current wording of the messages."""
 _LISTS_AS_JSON_SINCE: Final = 34
 """The first minor version that shows an invalid list as JSON, and not in Go's syntax."""
@@ -53,16 +53,16 @@ _PREFIX_RULE: Final = "with an optional DNS subdomain prefix and '/' (e.g. 'exam
 
 def _length_errors(text: str, limit: int, minor: int) -> list[str]:
     """Return a list with one error if the text has more than `limit` bytes, else an empty list."""
-    unit = "bytes" if minor >= WORDING else "characters"
+    unit = "bytes" if minor >= CURRENT_WORDING_MINOR else "characters"
     return [f"must be no more than {limit} {unit}"] if len(text.encode()) > limit else []
 
 
 @lru_cache(maxsize=4096)
-def label_key_error(key: str, minor: int = WORDING) -> str:
+def label_key_error(key: str, minor: int = CURRENT_WORDING_MINOR) -> str:
     """Return the validation errors of a label key, joined by "; ", or "" if it is valid."""
     parts = key.split("/")
     if len(parts) > 2:  # noqa: PLR2004  # a prefix and a name
-        subject = "a valid label key" if minor >= WORDING else "a qualified name"
+        subject = "a valid label key" if minor >= CURRENT_WORDING_MINOR else "a qualified name"
         return f"{subject} {_NAME_RULE} {_PREFIX_RULE}"
     errors = []
     if len(parts) > 1:
@@ -88,26 +88,26 @@ def _prefix_errors(prefix: str, minor: int) -> list[str]:
 
 
 @lru_cache(maxsize=4096)
-def label_value_error(value: str, minor: int = WORDING) -> str:
+def label_value_error(value: str, minor: int = CURRENT_WORDING_MINOR) -> str:
     """Return the validation errors of a label value, joined by "; ", or "" if it is valid."""
     errors = _length_errors(value, _MAX_NAME_LENGTH, minor)
-    if not has_value_shape(value):
+    if not has_label_value_syntax(value):
         errors.append(_VALUE_RULE)
     return "; ".join(errors)
 
 
-def has_value_shape(value: str) -> bool:
+def has_label_value_syntax(value: str) -> bool:
     """Return whether a label value is valid, apart from its length."""
     return _VALUE_REGEX.fullmatch(value) is not None
 
 
-def is_label(key: str, value: str) -> bool:
+def is_valid_label(key: str, value: str) -> bool:
     """Return whether the key and value form a valid label."""
     return not label_key_error(key) and not label_value_error(value)
 
 
 def invalid_value_error(
-    field: str, bad: str | Sequence[str] | None, detail: str, minor: int = WORDING
+    field: str, bad: str | Sequence[str] | None, detail: str, minor: int = CURRENT_WORDING_MINOR
 ) -> str:
     """Format an "Invalid value" error the way Kubernetes does.
 

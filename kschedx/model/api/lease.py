@@ -8,7 +8,7 @@ Upstream: api/coordination/v1 (v1.35.4).
 from kschedx.model.api.meta import Object, Struct
 from kschedx.model.api.numbers import Int32
 
-NODE_LEASES = "kube-node-lease"
+NODE_LEASE_NAMESPACE = "kube-node-lease"
 """The namespace of the kubelets' heartbeats. Any other Lease is treated as a leader election."""
 
 

@@ -50,7 +50,7 @@ class ContainerImage(Struct, frozen=True):
     size_bytes: Int64 = 0
 
 
-def reported_name(image: str) -> str:
+def normalize_image_name(image: str) -> str:
     """Return the image name as nodes report it, with ":latest" if it has no tag or digest."""
     has_tag_or_digest = image.rfind(":") > image.rfind("/")  # an earlier colon is before a port
     return image if has_tag_or_digest else f"{image}:latest"
@@ -59,7 +59,7 @@ def reported_name(image: str) -> str:
 _IMAGE_WITH_DIGEST: Final = lazy_compile(r"([^@]*@sha256:[0-9a-f]{12})[0-9a-f]{52}")
 
 
-def short_name(image: str) -> str:
+def shorten_image_digest(image: str) -> str:
     """Shorten the digest in an image name to 12 digits.
 
     Large snapshots use this form for unused images in a node's image cache.
@@ -95,7 +95,7 @@ class NodeCondition(Condition, frozen=True):
             force_setattr(self, "message", next(known_phrases, ""))
 
 
-JUST_FAILED: Final = NodeCondition("Ready", "Unknown")
+SIMULATED_FAILURE_CONDITION: Final = NodeCondition("Ready", "Unknown")
 """The Ready condition that a simulation gives to a node when it makes the node fail.
 
 Code recognizes this object by identity. It marks a failure that is newer than the snapshot, so the

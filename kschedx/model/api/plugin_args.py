@@ -89,7 +89,7 @@ class PodTopologySpreadArgs(PluginArgs, frozen=True, kw_only=True):
 T = TypeVar("T", bound=PluginArgs)
 
 
-def unusable_args(plugin: str, problem: str) -> KschedxError:
+def invalid_args_error(plugin: str, problem: str) -> KschedxError:
     """Return an error that says why kube-scheduler would reject a plugin's arguments."""
     return KschedxError(
         "scheduler-config-unreadable",
@@ -105,4 +105,4 @@ def read_args(kind: type[T], plugin: str, args: Mapping[str, Any]) -> T:
     try:
         return msgspec.convert(non_null_args, kind)
     except msgspec.ValidationError as problem:
-        raise unusable_args(plugin, str(problem)) from None
+        raise invalid_args_error(plugin, str(problem)) from None

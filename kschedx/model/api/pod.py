@@ -27,7 +27,7 @@ _JOB_FINALIZER: Final = "batch.kubernetes.io/job-tracking"
 # The phases of a pod that has ended.
 SUCCEEDED = "Succeeded"
 FAILED = "Failed"
-MIRROR = "kubernetes.io/config.mirror"
+MIRROR_POD_ANNOTATION = "kubernetes.io/config.mirror"
 """Annotation that marks a static pod, which the kubelet runs without a scheduler."""
 
 
@@ -172,7 +172,7 @@ class Affinity(Struct, frozen=True):
     pod_affinity: PodAffinity | None = None
     pod_anti_affinity: PodAffinity | None = None
 
-    def without_required_nodes(self) -> Self:
+    def without_required_node_affinity(self) -> Self:
         """Return a copy without the required part of the node affinity."""
         affinity = self.node_affinity
         return replace(self, node_affinity=affinity and replace(affinity, required=None))
@@ -185,7 +185,7 @@ class Affinity(Struct, frozen=True):
         required = affinity.required.with_accepted_value(key, value)
         return replace(self, node_affinity=replace(affinity, required=required))
 
-    def without_required_pods(self, topology_key: str, *, anti: bool) -> Self:
+    def without_required_pod_terms(self, topology_key: str, *, anti: bool) -> Self:
         """Return a copy without the required pod affinity terms that have this topology key.
 
         With `anti`, the terms are removed from the anti-affinity instead.
@@ -469,7 +469,7 @@ class Pod(Object, frozen=True, kw_only=True):
         return self.spec.priority or 0
 
     @property
-    def runs_its_containers(self) -> bool:
+    def all_containers_running(self) -> bool:
         """Whether the status shows all containers as running, whatever the pod's phase is."""
         states = (status.state for status in self.status.container_statuses)
         # ContainerState has no field `running`, so that is what remains.
@@ -487,7 +487,7 @@ class Pod(Object, frozen=True, kw_only=True):
         return self.status.phase in (SUCCEEDED, FAILED)
 
     @property
-    def holding_finalizers(self) -> tuple[str, ...]:
+    def blocking_finalizers(self) -> tuple[str, ...]:
         """The finalizers that can block the pod's deletion.
 
         The Job controller's finalizer does not count, as it is removed once the pod has stopped.

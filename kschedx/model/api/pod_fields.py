@@ -243,7 +243,7 @@ def fields_without(*traits: Trait) -> tuple[PodField, ...]:
     return tuple(field for field in POD_FIELDS if field.traits.isdisjoint(traits))
 
 
-def paths_of_rules(*kinds: RuleKind) -> str:
+def rule_path_pattern(*kinds: RuleKind) -> str:
     """Return a regular expression for the paths in a pod spec that hold rules of these kinds.
 
     For example, the one for HOST_PORT matches "containers[web].ports[0].hostPort".

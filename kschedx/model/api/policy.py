@@ -13,7 +13,7 @@ from kschedx.model.api.meta import IntOrString, LabelSelector, Object, Struct
 from kschedx.model.api.numbers import Int32, Int64
 from kschedx.model.api.quantity import Quantity
 
-OF_STORAGE_CLASS: Final = ".storageclass.storage.k8s.io/"
+STORAGE_CLASS_QUOTA_INFIX: Final = ".storageclass.storage.k8s.io/"
 """The middle part of a quota's resource name that applies to only one StorageClass.
 
 An example is "gold.storageclass.storage.k8s.io/requests.storage", for the class "gold".

@@ -2,7 +2,7 @@
 
 A "quantity" is the value as a manifest writes it. An "amount" is the integer that the scheduler
 calculates with: millicores for cpu, bytes for memory and storage, and otherwise a plain count.
-`scheduler_amount` turns a quantity into an amount, and `show` turns an amount into text.
+`scheduler_amount` turns a quantity into an amount, and `show_amount` turns an amount into text.
 
 Upstream: apimachinery pkg/api/resource/quantity.go (v0.35.4), ParseQuantity, Value, MilliValue.
 Differences: the functions `to_nano`, `to_milli` and `to_whole_units` are not limited to 64 bits.
@@ -93,7 +93,7 @@ def is_quantity(value: Quantity) -> bool:
     return True
 
 
-def with_number(value: Any) -> Any:
+def bare_suffix_as_zero(value: Any) -> Any:
     """Return "0" for a suffix without a number, such as "Mi", and any other value unchanged.
 
     The API server reads such a suffix as the quantity 0.
@@ -213,7 +213,7 @@ def to_whole_units(quantity: Quantity) -> int:
     return _divide_away_from_zero(to_nano(quantity), 10**9)
 
 
-def full_amount(resource: str, quantity: Quantity) -> int:
+def unbounded_amount(resource: str, quantity: Quantity) -> int:
     """Convert a quantity to millicores for cpu, otherwise whole units, with no 64-bit limit.
 
     A ResourceQuota compares quantities in this way, unlike the scheduler: see `scheduler_amount`.
@@ -229,7 +229,7 @@ def scheduler_amount(resource: str, quantity: Quantity) -> int:
     stores the quantity as an int64 times a power of ten, as it does "1e30". Otherwise the result is
     the low 64 bits.
     """
-    value = full_amount(resource, quantity)
+    value = unbounded_amount(resource, quantity)
     if MIN_INT64 <= value <= MAX_INT64:
         return value
     return 0 if _is_stored_as_int64(quantity) else wrap_int64(value)
@@ -266,7 +266,7 @@ def unit(resource: str) -> str:
     return "bytes" if _is_in_bytes(resource) else ""
 
 
-def show(resource: str, value: int) -> str:
+def show_amount(resource: str, value: int) -> str:
     """Format an amount for display: 1500 cpu as "1500m", 2147483648 memory as "2Gi"."""
     return show_bytes(value) if _is_in_bytes(resource) else format_exact(resource, value)
 
@@ -287,7 +287,7 @@ def format_exact(resource: str, value: int) -> str:
 
 def format_amounts(resource: str, *values: int) -> list[str]:
     """Format amounts for display, exactly if rounding would make different ones look equal."""
-    shown = [show(resource, value) for value in values]
+    shown = [show_amount(resource, value) for value in values]
     if len(set(shown)) < len(set(values)):
         return [_format_exact_bytes(value) for value in values]  # only bytes are rounded
     return shown
@@ -297,7 +297,7 @@ def show_shortfall(resource: str, missing: int, total: int) -> str:
     """Format a missing amount, such as "2Gi". Bytes are shown exactly if below 1% of `total`."""
     if _is_in_bytes(resource) and missing * 100 < total:
         return f"{missing} bytes"
-    return show(resource, missing)
+    return show_amount(resource, missing)
 
 
 def show_bytes(value: int) -> str:

@@ -15,18 +15,18 @@ from kschedx.base.record import Record, field
 from kschedx.base.similar import closest_names
 from kschedx.model.api.feature_gates import (
     DEVICE_GATES,
-    HISTORIES,
-    REFUSED,
-    RELEVANT,
+    GATE_HISTORIES,
+    REFUSED_GATE_VALUES,
+    RELEVANT_GATES,
     is_on_by_default,
     states_until,
 )
 
 # The range of minor versions that kschedx supports, and the one that it assumes by default.
-OLDEST: Final = 30
-NEWEST: Final = 38
-DEFAULT: Final = 35
-OLDEST_TYPED: Final = 18
+OLDEST_MINOR: Final = 30
+NEWEST_MINOR: Final = 38
+DEFAULT_MINOR: Final = 35
+OLDEST_REQUESTABLE_MINOR: Final = 18
 """The oldest minor version that a user may ask for on the command line.
 
 Anything older is probably a mistake, such as "1.3" for 1.30.
@@ -37,12 +37,12 @@ _VERSION: Final = lazy_compile(r"v?1\.([0-9]{1,9})(?:\.([0-9]{1,9}))?")
 class Release(Record):
     """A Kubernetes version, with the feature gates that differ from their defaults."""
 
-    minor: int = DEFAULT
+    minor: int = DEFAULT_MINOR
     patch: int | None = None
     """Patch version. None means the newest patch release."""
     overrides: Mapping[str, bool] = field(default_factory=dict)
     """The feature gates that have been set explicitly, with their values."""
-    instead_of: str = ""
+    unsupported_version: str = ""
     """The unsupported version that was requested and that this release stands in for, or empty."""
     is_assumed: bool = False
     """Whether the version is a guess, because neither the user nor the input has stated one."""
@@ -86,14 +86,14 @@ def parse_release(
         raise KschedxError(
             "unknown-version",
             f"Kubernetes version {version!r} is not 1.{oldest} or newer",
-            hint=f"--k8s-version 1.{DEFAULT} replays another version",
+            hint=f"--k8s-version 1.{DEFAULT_MINOR} replays another version",
         )
-    minor = min(max(requested_minor, OLDEST), NEWEST)
+    minor = min(max(requested_minor, OLDEST_MINOR), NEWEST_MINOR)
     patch = int(match.group(2)) if match.group(2) and minor == requested_minor else None
     given_gates = gates or {}
     for gate, on in given_gates.items():
         _validate_gate(gate, minor, patch, on=on)
-    overrides = {gate: on for gate, on in given_gates.items() if gate in RELEVANT}
+    overrides = {gate: on for gate, on in given_gates.items() if gate in RELEVANT_GATES}
     instead_of = "" if minor == requested_minor else match.group().removeprefix("v")
     return Release(minor, patch, overrides, instead_of)
 
@@ -107,12 +107,12 @@ def is_older(version: str | None, minor: int) -> bool:
 def _validate_gate(gate: str, minor: int, patch: int | None, *, on: bool) -> None:
     """Raise UsageError if the release or kschedx does not accept the gate's value."""
     setting = f"{gate}={str(on).lower()}"
-    if gate not in HISTORIES:
-        similar_gates = closest_names(gate, sorted(HISTORIES))
+    if gate not in GATE_HISTORIES:
+        similar_gates = closest_names(gate, sorted(GATE_HISTORIES))
         if similar_gates:
             hint = f"did you mean {' or '.join(similar_gates)}?"
         else:
-            hint = f"gates that affect scheduling: {', '.join(sorted(RELEVANT))}"
+            hint = f"gates that affect scheduling: {', '.join(sorted(RELEVANT_GATES))}"
         raise UsageError("unknown-feature-gate", f"unknown feature gate {gate!r}", hint=hint)
 
     # "0" or "1": the gate can be set. "t" or "f": it is locked to true or false. "-": it is absent.
@@ -129,7 +129,7 @@ def _validate_gate(gate: str, minor: int, patch: int | None, *, on: bool) -> Non
             f"kube-scheduler {version} does not start with {setting}: {problem}",
         )
 
-    if REFUSED.get(gate) is on:
+    if REFUSED_GATE_VALUES.get(gate) is on:
         raise UsageError(
             "feature-gate-not-replayed",
             f"{setting} is not replayed",

@@ -27,12 +27,12 @@ class Reply(Record):
     """The decoded JSON body of a successful reply."""
     warnings: tuple[str, ...] = ()
     unmasked: str = ""
-    """The original of a `message` that has been masked; else empty. Only `says` reads it."""
+    """The original of a masked `message`; else empty. Only `message_matches` reads it."""
 
     def __repr__(self) -> str:
         return f"Reply({self.status})"
 
-    def says(self, pattern: str) -> bool:
+    def message_matches(self, pattern: str) -> bool:
         """Return whether the server's message matches a regular expression.
 
         This searches the unmasked text, because masking may also hide one of the server's own
@@ -48,13 +48,15 @@ class Reply(Record):
     def is_admitted(self) -> bool:
         """Whether the object has passed the server's validation and admission."""
         # The server finds that a name is taken only after those steps, so that conflict counts too.
-        return self.succeeds or (self.status == _CONFLICT and self.says("already exists"))
+        return self.succeeds or (
+            self.status == _CONFLICT and self.message_matches("already exists")
+        )
 
     @property
     def is_forbidden(self) -> bool:
         return self.status == _FORBIDDEN
 
     @property
-    def is_fault(self) -> bool:
+    def is_server_fault(self) -> bool:
         """Whether the server is too busy or has failed, so that it has not judged the request."""
         return self.status in _SERVER_FAULTS

@@ -109,10 +109,10 @@ def read_policy(value: Mapping[str, Any], source: str) -> Policy:
     try:
         return msgspec.convert(fields, Policy)
     except msgspec.ValidationError as problem:
-        raise unusable_policy(source, str(problem)) from None
+        raise invalid_policy_error(source, str(problem)) from None
 
 
-def unusable_policy(source: str, problem: str, hint: str = "") -> KschedxError:
+def invalid_policy_error(source: str, problem: str, hint: str = "") -> KschedxError:
     """Return an error that says why kube-scheduler would reject a Policy file at start-up."""
     return KschedxError(
         "scheduler-config-unreadable",

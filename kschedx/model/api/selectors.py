@@ -1,9 +1,9 @@
 """Parses, validates and matches label selectors and node selectors.
 
 API types such as `LabelSelector` and `NodeSelector` hold a selector as a manifest writes it.
-`parse` and `node_terms` turn them into a `Selector` and into `NodeTerm`s, which are validated once
-and can then be matched quickly against many pods or nodes. Errors have Kubernetes' own wording, for
-the release that a parameter `minor` selects, such as 34 for 1.34.
+`parse_label_selector` and `parse_node_terms` turn them into a `Selector` and into `NodeTerm`s,
+which are validated once and can then be matched quickly against many pods or nodes. Errors have
+Kubernetes' own wording, for the release that a parameter `minor` selects, such as 34 for 1.34.
 
 Upstream: apimachinery pkg/labels/selector.go, component-helpers
 scheduling/corev1/nodeaffinity/nodeaffinity.go (v0.35.4).
@@ -20,7 +20,7 @@ from kschedx.base.errors import UsageError
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
 from kschedx.model.api.label_syntax import (
-    WORDING,
+    CURRENT_WORDING_MINOR,
     go_quote,
     invalid_value_error,
     join_errors,
@@ -88,7 +88,7 @@ class _RequirementError(SelectorError):
         return join_errors(_requirement_errors(key, operator, values, minor))
 
     def __str__(self) -> str:
-        return self.message(WORDING)
+        return self.message(CURRENT_WORDING_MINOR)
 
 
 _NEEDS_VALUES: Final = "for 'in', 'notin' operators, values set can't be empty"
@@ -103,7 +103,7 @@ def _is_valid(key: str, operator: str, values: tuple[str, ...]) -> bool:
 
 
 def _requirement_errors(
-    key: str, operator: str, values: tuple[str, ...], minor: int = WORDING
+    key: str, operator: str, values: tuple[str, ...], minor: int = CURRENT_WORDING_MINOR
 ) -> list[str]:
     """Return the errors that labels.NewRequirement reports, in the same order."""
     if operator not in _OPERATORS:
@@ -234,7 +234,7 @@ NOTHING: Final = Selector({}, None)
 EVERYTHING: Final = Selector({}, ())
 
 
-def shared(selector: Selector) -> Selector:
+def intern_selector(selector: Selector) -> Selector:
     """Return the same object for all equal selectors, so that it can be the key of a cache.
 
     A `Selector` is compared by identity.
@@ -249,11 +249,11 @@ def shared(selector: Selector) -> Selector:
 
 @lru_cache(maxsize=4096)
 def _cache_slot(content: Hashable) -> list[Selector]:
-    """Return the same list for the same content. `shared` stores the first selector in it."""
+    """Return the same list for the same content, for `intern_selector`'s first selector."""
     return []
 
 
-def parse(selector: LabelSelector | None) -> Selector:
+def parse_label_selector(selector: LabelSelector | None) -> Selector:
     """Parse a label selector. None matches nothing, and an empty selector matches everything.
 
     Raises SelectorError if the selector is invalid. Upstream: metav1.LabelSelectorAsSelector.
@@ -318,7 +318,7 @@ class NodeTerm:
 
 
 def _parse_field(
-    requirement: NodeSelectorRequirement, minor: int = WORDING
+    requirement: NodeSelectorRequirement, minor: int = CURRENT_WORDING_MINOR
 ) -> tuple[str, bool, str]:
     """Parse an entry of `matchFields` into (field, whether the operator is In, value).
 
@@ -335,7 +335,7 @@ def _parse_field(
     return requirement.key, requirement.operator == IN, requirement.values[0]
 
 
-def term_errors(term: NodeSelectorTerm, minor: int = WORDING) -> Iterator[str]:
+def term_errors(term: NodeSelectorTerm, minor: int = CURRENT_WORDING_MINOR) -> Iterator[str]:
     """Yield all validation errors of a node selector term, each with its field path."""
     for index, expression in enumerate(term.match_expressions):
         errors = _requirement_errors(expression.key, expression.operator, expression.values, minor)
@@ -349,7 +349,7 @@ def term_errors(term: NodeSelectorTerm, minor: int = WORDING) -> Iterator[str]:
 
 
 @lru_cache(maxsize=4096)
-def node_terms(selector: NodeSelector) -> tuple[NodeTerm, ...]:
+def parse_node_terms(selector: NodeSelector) -> tuple[NodeTerm, ...]:
     """Parse the terms of a node selector. A node has to satisfy one of them."""
     return tuple(NodeTerm(term) for term in selector.node_selector_terms)
 
@@ -390,7 +390,7 @@ def parse_selector_text(text: str) -> Selector:
         expressions.append(_requirement_from_match(part))
         position = part.end()
     try:
-        return parse(LabelSelector(match_expressions=tuple(expressions)))
+        return parse_label_selector(LabelSelector(match_expressions=tuple(expressions)))
     except SelectorError as error:
         raise _selector_usage_error(text, str(error)) from error
 
@@ -441,6 +441,6 @@ def show_node_term(term: NodeSelectorTerm) -> str:
 def may_match(selector: LabelSelector | None, labels: Mapping[str, str]) -> bool:
     """Return whether these labels may match: always True for a missing or invalid selector."""
     try:
-        return selector is None or parse(selector).matches(labels)
+        return selector is None or parse_label_selector(selector).matches(labels)
     except SelectorError:
         return True

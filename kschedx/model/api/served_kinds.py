@@ -11,7 +11,7 @@ from typing import Final
 
 from kschedx.model.api.schema import read_generated_table
 
-SERVED: Final = "served_kinds.tsv"
+SERVED_KINDS_FILE: Final = "served_kinds.tsv"
 """The file name of the table, whose columns are apiVersion, kind, scope and minor versions."""
 
 
@@ -23,7 +23,7 @@ def served_kinds(minor: int | None = None) -> Mapping[tuple[str, str], bool]:
     """
     return {
         (version, kind): scope == "Namespaced"
-        for version, kind, scope, minors in read_generated_table(__name__, SERVED)
+        for version, kind, scope, minors in read_generated_table(__name__, SERVED_KINDS_FILE)
         if minor is None or str(minor) in minors.split(",")
     }
 

@@ -20,7 +20,7 @@ from kschedx.model.api.selectors import NodeSelector
 WAIT_FOR_FIRST_CONSUMER = "WaitForFirstConsumer"
 IMMEDIATE = "Immediate"
 
-BETA_CLASS = "volume.beta.kubernetes.io/storage-class"
+BETA_CLASS_ANNOTATION = "volume.beta.kubernetes.io/storage-class"
 """Annotation that overrides `spec.storageClassName` of a PVC or PersistentVolume."""
 _DEFAULT_CLASS_ANNOTATIONS: Final = (
     "storageclass.kubernetes.io/is-default-class",
@@ -60,9 +60,12 @@ class PersistentVolumeClaim(Object, frozen=True, kw_only=True):
     status: PersistentVolumeClaimStatus = PersistentVolumeClaimStatus()
 
     @property
-    def takes_default(self) -> bool:
+    def uses_default_class(self) -> bool:
         """Whether the claim sets no StorageClass, and so gets the default one."""
-        return BETA_CLASS not in self.metadata.annotations and self.spec.storage_class_name is None
+        return (
+            BETA_CLASS_ANNOTATION not in self.metadata.annotations
+            and self.spec.storage_class_name is None
+        )
 
 
 class PersistentVolumeClaimTemplate(Struct, frozen=True):

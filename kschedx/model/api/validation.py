@@ -36,11 +36,11 @@ class RefusalAdvice(Record):
     """A shell command that carries out the instruction; empty if there is none."""
     values: tuple[tuple[str, str | int | None], ...] = ()
     """(name, new value) for the refused field or its sibling fields. None removes the field."""
-    or_keep: bool = False
+    can_keep_old_value: bool = False
     """Whether the user can instead avoid the refusal by keeping the field's old value."""
 
 
-RECREATE_IT: Final = RefusalAdvice("Recreate the object", or_keep=True)
+RECREATE_ADVICE: Final = RefusalAdvice("Recreate the object", can_keep_old_value=True)
 
 
 class ValidationFault(Enum):
@@ -108,7 +108,7 @@ class InvalidField(Record):
     @classmethod
     def immutable(cls, field: str) -> Self:
         """Return the refusal of a change to an immutable field, without quoting its values."""
-        return cls(field, IMMUTABLE, RECREATE_IT, needs_recreation=True)
+        return cls(field, IMMUTABLE, RECREATE_ADVICE, needs_recreation=True)
 
     @classmethod
     def changed(
@@ -119,7 +119,7 @@ class InvalidField(Record):
         The message quotes the old and the new value, unless they may be secret or contain maps.
         """
         secret_prefix = _secret_prefix(path)
-        values = f" from {shown(old)} to {shown(new)}"
+        values = f" from {show_field_value(old)} to {show_field_value(new)}"
         if secret_prefix or _contains_map(old) or _contains_map(new):
             path = secret_prefix or path
             values = ""
@@ -151,7 +151,7 @@ def _contains_map(value: Any) -> bool:
     return isinstance(value, dict)
 
 
-def shown(value: Any) -> str:
+def show_field_value(value: Any) -> str:
     """Return a value as messages show it, such as "[IPv4]" or "unset"."""
     if isinstance(value, list | tuple) and all(isinstance(item, str) for item in value):
         return f"[{', '.join(value)}]"

@@ -130,7 +130,7 @@ class VerticalPodAutoscaler(Object, frozen=True, kw_only=True):
         return self.spec.update_policy.update_mode == OFF
 
     @property
-    def doubts_recommendation(self) -> bool:
+    def has_unreliable_recommendation(self) -> bool:
         """Whether a condition says that the recommendation may not fit the workload's pods."""
         return any(
             (condition.type, condition.status) in _UNRELIABLE_CONDITIONS
@@ -213,7 +213,7 @@ class VpaUpdates(NamedTuple):
             entries.append(f" container {index}: {changes}")
         return f"Pod resources updated by {self.autoscaler}:{';'.join(entries)}"
 
-    def has_set(self, pod: Pod, container: str, resource: str) -> bool:
+    def has_set_request(self, pod: Pod, container: str, resource: str) -> bool:
         """Return whether the VPA has set a container's request. It leaves init containers alone."""
         names = [c.name for c in pod.spec.containers]
         if not self.autoscaler or container not in names or resource not in (CPU, MEMORY):

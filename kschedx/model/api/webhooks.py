@@ -17,7 +17,7 @@ class WebhookRule(Struct, frozen=True):
     resources: tuple[str, ...] = ()
     api_groups: tuple[str, ...] = ()
 
-    def sees(self, operation: str, group: str, resources: Collection[str]) -> bool:
+    def matches_request(self, operation: str, group: str, resources: Collection[str]) -> bool:
         """Return whether the rule matches an operation on any of the `resources` in a group."""
         if {operation, "*"}.isdisjoint(self.operations):
             return False
@@ -30,7 +30,7 @@ class WebhookRule(Struct, frozen=True):
         return matches_group and (names_resource or has_wildcard)
 
     @property
-    def has_creations(self) -> bool:
+    def matches_creations(self) -> bool:
         """Whether the rule matches requests that create an object."""
         return not {"CREATE", "*"}.isdisjoint(self.operations)
 
@@ -96,9 +96,9 @@ class Webhook(Struct, frozen=True):
         return in_namespace and may_match(self.object_selector, labels)
 
     @property
-    def sees_new_pods(self) -> bool:
+    def matches_new_pods(self) -> bool:
         """Whether one of the webhook's rules matches the creation of a pod."""
-        rules = (rule for rule in self.rules if rule.has_creations)
+        rules = (rule for rule in self.rules if rule.matches_creations)
         return any(not {"pods", "*", "*/*"}.isdisjoint(rule.resources) for rule in rules)
 
 

@@ -19,7 +19,7 @@ from typing import Final
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.model.api.label_syntax import go_quote
 from kschedx.model.cel.errors import EvaluationError, NotEvaluatedError
-from kschedx.model.cel.values import Format, Optional, Url, is_valid
+from kschedx.model.cel.values import Format, Optional, Url, make_validity_test
 
 _Address = IPv4Address | IPv6Address
 _Network = IPv4Network | IPv6Network
@@ -131,7 +131,7 @@ _FORMAT: Final = "kubernetes.NamedFormat"
 # implementation is None is type-checked, but not evaluated.
 FUNCTIONS: Final[tuple[tuple[str, Callable[..., object] | None], ...]] = (
     (f"ip(string) {_IP}", _parse_ip),
-    ("isIP(string) bool", is_valid(_parse_ip)),
+    ("isIP(string) bool", make_validity_test(_parse_ip)),
     ("ip.isCanonical(string) bool", lambda text: str(_parse_ip(text)) == text),
     (f"family({_IP};) int", lambda address: address.version),
     (f"isUnspecified({_IP};) bool", lambda address: address.is_unspecified),
@@ -140,7 +140,7 @@ FUNCTIONS: Final[tuple[tuple[str, Callable[..., object] | None], ...]] = (
     (f"isGlobalUnicast({_IP};) bool", None),
     (f"string({_IP}) string", str),
     (f"cidr(string) {_CIDR}", _parse_network),
-    ("isCIDR(string) bool", is_valid(_parse_network)),
+    ("isCIDR(string) bool", make_validity_test(_parse_network)),
     (f"containsIP({_CIDR}; string) bool | containsIP({_CIDR}; {_IP}) bool", _contains_ip),
     (
         f"containsCIDR({_CIDR}; string) bool | containsCIDR({_CIDR}; {_CIDR}) bool",

@@ -1,9 +1,9 @@
 """CEL's operators and type conversions.
 
 CEL is the language of device selectors. The results and error messages here follow cel-go, so
-integers have 64 bits and an overflow is an error. The tables `BINARY` and `UNARY` hold the
-operators under cel-go's names, in which "_" marks an operand: "_+_" is addition and "-_" is
-negation. `convert` implements conversions such as `int("5")`.
+integers have 64 bits and an overflow is an error. The tables `BINARY_OPERATORS` and
+`UNARY_OPERATORS` hold the operators under cel-go's names, in which "_" marks an operand: "_+_" is
+addition and "-_" is negation. `convert` implements conversions such as `int("5")`.
 
 Upstream: cel-go common/stdlib/standard.go, common/types (v0.26.0).
 Differences: double() does not accept hexadecimal strings.
@@ -28,7 +28,7 @@ from kschedx.model.cel.values import (
     compare,
     contains,
     equal,
-    find,
+    find_in_map,
     fits_int64,
     go_float,
     type_name,
@@ -137,7 +137,7 @@ def _arithmetic_operator(function: str) -> Callable[[object, object], object]:
         check_first_operand(function, a)
         operand_type = type(a)
         if isinstance(a, Duration | Timestamp) and isinstance(b, Duration | Timestamp):
-            return times.calculate(function, a, b)
+            return times.add_or_subtract(function, a, b)
         if operand_type is not type(b):  # CEL does not convert operands, so 1 + 1.0 is an error
             raise EvaluationError(NO_OVERLOAD)
         if isinstance(a, float) and isinstance(b, float):
@@ -177,11 +177,11 @@ def _is_member(value: object, container: object) -> bool:
     if isinstance(container, list):
         return contains(container, value)
     if isinstance(container, dict):
-        return bool(find(container, value))
+        return bool(find_in_map(container, value))
     raise EvaluationError(NO_OVERLOAD)
 
 
-BINARY: Final[dict[str, Callable[[object, object], object]]] = {
+BINARY_OPERATORS: Final[dict[str, Callable[[object, object], object]]] = {
     "_==_": equal,
     "_!=_": _not_equal,
     "@in": _is_member,
@@ -208,7 +208,7 @@ def _logical_not(value: object) -> object:
     return not value
 
 
-UNARY: Final[dict[str, Callable[[object], object]]] = {"-_": _negate, "!_": _logical_not}
+UNARY_OPERATORS: Final[dict[str, Callable[[object], object]]] = {"-_": _negate, "!_": _logical_not}
 
 
 def convert(value: object, to: str) -> object:

@@ -14,7 +14,7 @@ from typing import Final
 
 from kschedx.model.cel import strings, tree
 from kschedx.model.cel.errors import SourceError
-from kschedx.model.cel.functions import FUNCTIONS, SINCE, Overload
+from kschedx.model.cel.functions import ADDED_IN_MINOR, FUNCTIONS, Overload
 from kschedx.model.cel.regex import PatternError, compile_pattern
 from kschedx.model.cel.tree import Call, Expr, Fold, ListOf, Literal, MapOf, Name, Select
 from kschedx.model.cel.types import (
@@ -58,12 +58,12 @@ class CheckedExpression:
     types: dict[Expr, Type] = field(default_factory=dict)
     overloads: dict[Expr, tuple[Overload, ...]] = field(default_factory=dict)
     """For each call, the overloads that accept the types of its arguments."""
-    qualified: dict[Expr, str] = field(default_factory=dict)
+    qualified_names: dict[Expr, str] = field(default_factory=dict)
     """The dotted names in the expression, such as `a.b.c`, by syntax tree node.
 
     Each looks like a field selection, but is the name of one variable, type or function.
     """
-    mistakes: list[SourceError] = field(default_factory=list)
+    errors: list[SourceError] = field(default_factory=list)
     """The type errors; empty if the expression is valid."""
 
 
@@ -86,22 +86,22 @@ class Checker:
         }
         self.minor = minor
         self.bindings = Bindings()  # the types that have been inferred for type variables
-        self.found = CheckedExpression()
+        self.checked = CheckedExpression()
 
     def check(self, node: Expr) -> CheckedExpression:
         """Check a whole expression, of which `node` is the root."""
         self.visit(node, {**VARIABLES, "device": DEVICE})
         # Replace the type variables with what has been inferred for them, or else with dyn.
-        types = self.found.types
+        types = self.checked.types
         for subexpression, inferred_type in types.items():
             types[subexpression] = self.bindings.resolve(inferred_type, final=True)
-        if not self.found.mistakes:
+        if not self.checked.errors:
             self.check_literals(node, in_format=False)
-        return self.found
+        return self.checked
 
     def report_error(self, node: Expr, problem: str) -> Type:
         """Record an error at the node. Return the type ERROR, with which checking continues."""
-        self.found.mistakes.append(SourceError(node.place.at, problem))
+        self.checked.errors.append(SourceError(node.place.error_offset, problem))
         return ERROR
 
     def visit(self, node: Expr, scope: dict[str, Type]) -> Type:
@@ -109,9 +109,9 @@ class Checker:
 
         The result is cached, because macros use some nodes twice.
         """
-        if node not in self.found.types:
-            self.found.types[node] = self.type_of(node, scope)
-        return self.found.types[node]
+        if node not in self.checked.types:
+            self.checked.types[node] = self.type_of(node, scope)
+        return self.checked.types[node]
 
     def type_of(self, node: Expr, scope: dict[str, Type]) -> Type:
         """Check a node and compute its type. Call `visit` instead, which caches the result."""
@@ -126,10 +126,12 @@ class Checker:
                 # A name such as google.protobuf.Duration only looks like a field selection.
                 name = _qualified_name(node)
                 if name in scope:
-                    self.found.qualified[node] = name
+                    self.checked.qualified_names[node] = name
                     return scope[name]
                 field_type = self.check_selection(node, self.visit(node.operand, scope), node.field)
-                return BOOL if node.test else field_type  # a test is `has(operand.field)`
+                return (
+                    BOOL if node.is_presence_test else field_type
+                )  # a test is `has(operand.field)`
             case Call():
                 return self.check_call(node, scope)
             case ListOf():
@@ -160,7 +162,7 @@ class Checker:
         elif operand.name.startswith("kubernetes."):
             return self.report_error(node, f"undefined field '{name}'")
         else:
-            if operand.variable:
+            if operand.is_variable:
                 self.bindings.accept((operand,), (DYN,))  # binds the type variable to dyn
             elif not is_dynamic(operand) and operand != ERROR:
                 self.report_error(node, f"type '{operand}' does not support field selection")
@@ -180,12 +182,12 @@ class Checker:
             # A function with a dot in its name, such as ip.isCanonical, looks like a method call.
             qualified_name = f"{_qualified_name(target)}.{function}"
             if qualified_name in FUNCTIONS:
-                self.found.qualified[node] = qualified_name
+                self.checked.qualified_names[node] = qualified_name
                 function = qualified_name
                 target = None
             else:
                 arg_types = (self.visit(target, scope), *arg_types)
-        if function not in FUNCTIONS or self.minor < SINCE.get(function, 0):
+        if function not in FUNCTIONS or self.minor < ADDED_IN_MINOR.get(function, 0):
             return self.report_error(node, _undeclared_error(function, self.minor))
         if function in (tree.AND, tree.OR):
             return self.check_logical_operator(node, arg_types)
@@ -211,7 +213,7 @@ class Checker:
         result = None
         matching = []
         for overload in FUNCTIONS[function]:
-            if overload.method is not method or len(overload.args) != len(arg_types):
+            if overload.is_method is not method or len(overload.args) != len(arg_types):
                 continue
             # Each call gets its own copies of the overload's type variables.
             signature = self.bindings.instantiate((overload.result, *overload.args))
@@ -229,7 +231,7 @@ class Checker:
             call = f"{receiver}({', '.join(type_names)})"
             problem = f"found no matching overload for '{function}' applied to '{call}'"
             return self.report_error(node, problem)
-        self.found.overloads[node] = tuple(matching)
+        self.checked.overloads[node] = tuple(matching)
         return result
 
     def join_types(self, so_far: Type | None, item_type: Type) -> Type:
@@ -257,10 +259,10 @@ class Checker:
         common_type: Type | None = None
         for position, item in enumerate(node.items):
             item_type = self.visit(item, scope)
-            if position in node.optional:
+            if position in node.optional_indexes:
                 item_type = self.unwrap_optional(item, item_type)
             common_type = self.join_types(common_type, item_type)
-        return Type("list", (common_type or self.bindings.fresh(),))
+        return Type("list", (common_type or self.bindings.new_variable(),))
 
     def map_type(self, node: MapOf, scope: dict[str, Type]) -> Type:
         key_type: Type | None = None
@@ -272,19 +274,22 @@ class Checker:
                 entry_type = self.unwrap_optional(entry.value, entry_type)
             value_type = self.join_types(value_type, entry_type)
         # An empty map gets new type variables.
-        return Type("map", (key_type or self.bindings.fresh(), value_type or self.bindings.fresh()))
+        return Type(
+            "map",
+            (key_type or self.bindings.new_variable(), value_type or self.bindings.new_variable()),
+        )
 
     def check_fold(self, node: Fold, scope: dict[str, Type]) -> Type:
         """Check a loop, which a macro such as all() or map() expands to, and return its type."""
-        range_type = self.bindings.resolve(self.visit(node.over, scope))
+        range_type = self.bindings.resolve(self.visit(node.iterable, scope))
         accumulator_type = self.visit(node.start, scope)
         first_type, second_type = self._loop_variable_types(node, range_type)
 
         # The result sees only the accumulator. The body also sees the loop variables.
-        result_scope = {**scope, node.total: accumulator_type}
+        result_scope = {**scope, node.accumulator: accumulator_type}
         body_scope = {**result_scope, node.variable: first_type}
-        if node.second:
-            body_scope[node.second] = second_type
+        if node.second_variable:
+            body_scope[node.second_variable] = second_type
         for part, expected in ((node.condition, BOOL), (node.step, accumulator_type)):
             actual = self.visit(part, body_scope)
             if not self.bindings.accept((actual,), (expected,)):
@@ -296,16 +301,16 @@ class Checker:
         if range_type.name == "list":
             item_type = range_type.parameters[0]
             # One variable is the item. Two variables are the index and the item.
-            first_type = INT if node.second else item_type
+            first_type = INT if node.second_variable else item_type
             return first_type, item_type
         if range_type.name == "map":
             key_type, value_type = range_type.parameters
             return key_type, value_type
-        if range_type.variable:
+        if range_type.is_variable:
             self.bindings.accept((range_type,), (DYN,))  # binds the type variable to dyn
         elif not is_dynamic(range_type) and range_type != ERROR:
             self.report_error(
-                node.over,
+                node.iterable,
                 f"expression of type '{range_type}' cannot be range of a comprehension "
                 "(must be list, map, or dynamic)",
             )
@@ -318,7 +323,7 @@ class Checker:
         These are invalid regular expressions, invalid format strings, and lists or maps of mixed
         types. Mixed types are allowed inside a format() call, which `in_format` indicates.
         """
-        types = self.found.types
+        types = self.checked.types
         match node:
             case Call(function="matches", args=(Literal(value=str() as pattern) as arg, *_)):
                 try:
@@ -341,10 +346,10 @@ class Checker:
         verbs = strings.format_verbs(text)
         for verb, item in zip(verbs, items, strict=False):
             # %s also formats the contents of a list or map, so they must be printable too.
-            formatted_nodes = self.members(item) if verb == "s" else [item]
+            formatted_nodes = self.with_nested_nodes(item) if verb == "s" else [item]
             for part in formatted_nodes:
-                part_type = self.found.types[part]
-                problem = strings.format_error(verb, part_type.name)
+                part_type = self.checked.types[part]
+                problem = strings.format_verb_error(verb, part_type.name)
                 if problem and part_type != DYN:
                     self.report_error(part, problem)
                     return
@@ -357,12 +362,12 @@ class Checker:
                 f"(expected {len(verbs)}, got {len(items)})",
             )
 
-    def members(self, node: Expr) -> list[Expr]:
+    def with_nested_nodes(self, node: Expr) -> list[Expr]:
         """Return the node and, if it is a list or map literal, all nodes nested in it."""
         nodes = [node]
         if isinstance(node, ListOf | MapOf):
             for child in children(node):
-                nodes += self.members(child)
+                nodes += self.with_nested_nodes(child)
         return nodes
 
     def check_same_types(self, items: list[tuple[Expr, Type]]) -> None:
@@ -385,7 +390,7 @@ def _qualified_name(node: Expr) -> str:
     """Return "a.b.c" if the node consists only of names and dots, else ""."""
     if isinstance(node, Name):
         return node.name
-    if isinstance(node, Select) and not node.test:
+    if isinstance(node, Select) and not node.is_presence_test:
         operand = _qualified_name(node.operand)
         return operand and f"{operand}.{node.field}"
     return ""
@@ -403,5 +408,5 @@ def children(node: Expr) -> tuple[Expr, ...]:
         case MapOf():
             return tuple(part for entry in node.entries for part in (entry.key, entry.value))
         case Fold():
-            return (node.over, node.start, node.condition, node.step, node.result)
+            return (node.iterable, node.start, node.condition, node.step, node.result)
     return ()

@@ -19,9 +19,9 @@ from kschedx.model.cel.types import Type
 from kschedx.model.cel.values import Format, Optional, Quantity, Semver, Url
 
 MAX_COST: Final = 1_000_000
-LIST: Final = 10
+LIST_CREATION_COST: Final = 10
 """The cost of creating a list."""
-MAP: Final = 30
+MAP_CREATION_COST: Final = 30
 """The cost of creating a map."""
 _REGEX_COST_FACTOR: Final = 0.25
 """The cost per character of a regular expression."""
@@ -55,7 +55,7 @@ _FIXED_COST_TYPES: Final = (Quantity, Semver, Url, Format)
 _TEXT_TYPES: Final = frozenset((Type("string"), Type("bytes")))
 
 
-class Meter:
+class CostMeter:
     """A counter for the cost of one evaluation."""
 
     __slots__ = ("cost",)
@@ -98,7 +98,7 @@ def _sort_cost(values: list[object]) -> int:
     # The last argument holds what is compared: the list itself, or the keys for sortBy().
     items = values[-1] if isinstance(values[-1], list) else []
     factor = 2.1 if items and isinstance(items[0], str | bytes) else 2.0
-    return int(len(items) ** 2 * factor) + 1 + LIST
+    return int(len(items) ** 2 * factor) + 1 + LIST_CREATION_COST
 
 
 def call_cost(function: str, overloads: tuple[Overload, ...], values: list[object]) -> int:
@@ -144,7 +144,7 @@ def _new_list_cost(function: str, size: int, values: list[object]) -> int:
         length = max(min(int_args[1], size) - max(int_args[0], 0), 0)
     elif int_args:  # flatten(depth)
         length = size * max(int_args[0], 0)
-    return length + 1 + LIST
+    return length + 1 + LIST_CREATION_COST
 
 
 def _overload_cost(function: str, overloads: tuple[Overload, ...], sizes: list[int]) -> int:
@@ -166,7 +166,7 @@ def _overload_cost(function: str, overloads: tuple[Overload, ...], sizes: list[i
             return _scan_cost(min(sizes))
         case "_+_" if first_type in _TEXT_TYPES:
             return _scan_cost(sum(sizes))
-        case "matches" if overloads[0].method:
+        case "matches" if overloads[0].is_method:
             return _scan_cost(1 + sizes[0]) * math.ceil(sizes[1] * _REGEX_COST_FACTOR)
         case "contains":
             return _scan_cost(sizes[0]) * _scan_cost(sizes[1])

@@ -19,7 +19,7 @@ class EvaluationError(CelError):
     """
 
 
-def with_hint(error: str) -> str:
+def add_missing_key_hint(error: str) -> str:
     """Add the hint that kube-scheduler 1.37 and later append to a "no such key" error."""
     if "no such key:" not in error:
         return error
@@ -52,5 +52,5 @@ class SourceError(Exception):
 
     def __init__(self, at: int, problem: str) -> None:
         super().__init__(problem)
-        self.at = at
+        self.offset = at
         self.problem = problem

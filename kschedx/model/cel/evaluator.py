@@ -15,19 +15,25 @@ from collections.abc import Callable, Iterable
 from typing import Final, NamedTuple
 
 from kschedx.model.cel import regex, tree
-from kschedx.model.cel.arithmetic import BINARY, UNARY, check_first_operand
+from kschedx.model.cel.arithmetic import BINARY_OPERATORS, UNARY_OPERATORS, check_first_operand
 from kschedx.model.cel.checker import VARIABLES, CheckedExpression, children
-from kschedx.model.cel.costs import LIST, MAP, Meter, call_cost, join_cost
+from kschedx.model.cel.costs import (
+    LIST_CREATION_COST,
+    MAP_CREATION_COST,
+    CostMeter,
+    call_cost,
+    join_cost,
+)
 from kschedx.model.cel.errors import CompileError, EvaluationError, StoppedError
-from kschedx.model.cel.functions import Overload, run
+from kschedx.model.cel.functions import Overload, call_function
 from kschedx.model.cel.tree import Call, Expr, Fold, ListOf, Literal, MapOf, Name, Select
 from kschedx.model.cel.values import (
     NO_OVERLOAD,
     DomainMap,
     Optional,
     TypeValue,
-    find,
-    show,
+    find_in_map,
+    format_for_error,
     type_name,
 )
 
@@ -54,19 +60,19 @@ class Scope:
 
     __slots__ = ("meter", "names")
 
-    def __init__(self, names: dict[str, object], meter: Meter) -> None:
+    def __init__(self, names: dict[str, object], meter: CostMeter) -> None:
         self.names = names
         self.meter = meter
 
 
-Run = Callable[[Scope], object]
+NodeFunction = Callable[[Scope], object]
 """A function that evaluates one node of the syntax tree."""
 
 
 class _PathStep(NamedTuple):
     """One field selection or index in a path such as `a.b[c]`."""
 
-    get_key: Run
+    get_key: NodeFunction
     is_optional: bool
     """Whether the step is written `.?b` or `[?c]`, so that a missing key is not an error."""
     is_presence_test: bool
@@ -76,16 +82,16 @@ class _PathStep(NamedTuple):
 class _LazyVariable(NamedTuple):
     """A variable that is evaluated when it is first read."""
 
-    compute: Run
+    compute: NodeFunction
     scope: Scope
 
 
-def evaluate(function: Run, names: dict[str, object]) -> object:
+def evaluate(function: NodeFunction, names: dict[str, object]) -> object:
     """Run a function that the Planner built for an expression, with the variables in `names`.
 
     Raises EvaluationError, StoppedError or NotEvaluatedError.
     """
-    return function(Scope(names, Meter()))
+    return function(Scope(names, CostMeter()))
 
 
 def _read_variable(scope: Scope, name: str) -> object:
@@ -102,14 +108,14 @@ def _read_variable(scope: Scope, name: str) -> object:
     return value
 
 
-def _plan_constant(value: object) -> Run:
+def _plan_constant(value: object) -> NodeFunction:
     return lambda _: value
 
 
 def _look_up(container: object, key: object) -> tuple[object, ...]:
     """Look up a key in a map, or an index in a list. Return (item,), or () if it is missing."""
     if isinstance(container, dict):
-        if item := find(container, key):
+        if item := find_in_map(container, key):
             return item
         # In `device.attributes` and `device.capacity`, an unknown domain gives an empty map.
         return ({},) if isinstance(container, DomainMap) else ()
@@ -125,32 +131,32 @@ class Planner:
 
     def __init__(self, checked: CheckedExpression) -> None:
         self.checked = checked
-        self._planned: dict[Expr, Run] = {}
+        self._planned: dict[Expr, NodeFunction] = {}
 
-    def plan(self, node: Expr) -> Run:
+    def plan(self, node: Expr) -> NodeFunction:
         """Return the function that evaluates a node. It is built only once for each node."""
         if node not in self._planned:
-            self._planned[node] = self.new(node)
+            self._planned[node] = self.plan_uncached(node)
         return self._planned[node]
 
-    def new(self, node: Expr) -> Run:
+    def plan_uncached(self, node: Expr) -> NodeFunction:
         """Build the function that evaluates a node of any kind."""
-        constant = self.constant(node)
+        constant = self.constant_value(node)
         if constant is not None:
             return _plan_constant(constant[0])
         if isinstance(node, ListOf):
-            return self.list_of(node)
+            return self.plan_list(node)
         if isinstance(node, MapOf):
-            return self.map_of(node)
+            return self.plan_map(node)
         if isinstance(node, Fold):
-            return self.fold(node)
+            return self.plan_loop(node)
         if isinstance(node, Call) and node.function not in (*_INDEX_OPERATORS, tree.IF):
-            return self.call(node)
+            return self.plan_call(node)
 
         # What remains is a variable, a path such as `a.b[c]`, or a conditional. Reading one
         # costs 1, except for `has()` and conditionals.
-        read = self.resolve(node)
-        if self.is_test(node) or self.is_choice(node):
+        read = self.plan_read(node)
+        if self.is_presence_test(node) or self.is_conditional(node):
             return read
 
         def read_and_add_cost(scope: Scope) -> object:
@@ -159,7 +165,7 @@ class Planner:
 
         return read_and_add_cost
 
-    def constant(self, node: Expr) -> tuple[object] | None:
+    def constant_value(self, node: Expr) -> tuple[object] | None:
         """Return (value,) if the node's value is known at compile time, and otherwise None.
 
         The tuple is needed because CEL's null is Python's None. Constants are literals, type names,
@@ -168,25 +174,27 @@ class Planner:
         """
         if isinstance(node, Literal):
             return (node.value,)
-        if self.variable(node) in VARIABLES and self.checked.types[node].name == "type":
-            return (TypeValue(str(self.variable(node))),)
+        if self.variable_name(node) in VARIABLES and self.checked.types[node].name == "type":
+            return (TypeValue(str(self.variable_name(node))),)
         if isinstance(node, ListOf | MapOf):
-            values = [self.constant(part) for part in children(node)]
+            values = [self.constant_value(part) for part in children(node)]
             if not values or None in values:
                 return None
-            if isinstance(node, ListOf) and node.optional:
+            if isinstance(node, ListOf) and node.optional_indexes:
                 return None
             if isinstance(node, MapOf) and any(entry.optional for entry in node.entries):
                 return None
-            build = self.list_of(node) if isinstance(node, ListOf) else self.map_of(node)
-            return (build(Scope({}, Meter())),)
+            build = self.plan_list(node) if isinstance(node, ListOf) else self.plan_map(node)
+            return (build(Scope({}, CostMeter())),)
         if isinstance(node, Call) and node.target is None and len(node.args) == 1:
             argument = (
-                self.constant(node.args[0]) if node.function in _CONVERSION_FUNCTIONS else None
+                self.constant_value(node.args[0])
+                if node.function in _CONVERSION_FUNCTIONS
+                else None
             )
             if argument is not None and node in self.checked.overloads:
                 converted = self.run_at_compile_time(
-                    lambda: run(node.function, self.checked.overloads[node], [*argument])
+                    lambda: call_function(node.function, self.checked.overloads[node], [*argument])
                 )
                 return (converted,)
         return None
@@ -198,46 +206,48 @@ class Planner:
         except (EvaluationError, regex.PatternError) as error:
             raise CompileError(f"program instantiation failed: {error}") from None
 
-    def is_test(self, node: Expr) -> bool:
+    def is_presence_test(self, node: Expr) -> bool:
         """Return whether the node is a presence test, `has(a.b)`."""
-        return isinstance(node, Select) and node.test
+        return isinstance(node, Select) and node.is_presence_test
 
-    def is_choice(self, node: Expr) -> bool:
+    def is_conditional(self, node: Expr) -> bool:
         """Return whether the node is a conditional `a ? b : c`, or a selection from one."""
         while isinstance(node, Select) or (
             isinstance(node, Call) and node.function in _INDEX_OPERATORS
         ):
-            if node in self.checked.qualified:
+            if node in self.checked.qualified_names:
                 return False
             node = node.operand if isinstance(node, Select) else node.args[0]
         return isinstance(node, Call) and node.function == tree.IF
 
-    def variable(self, node: Expr) -> str | None:
+    def variable_name(self, node: Expr) -> str | None:
         """Return the name of the variable or type that the node refers to, or None."""
         if isinstance(node, Name):
             return node.name
-        return self.checked.qualified.get(node) if isinstance(node, Select) else None
+        return self.checked.qualified_names.get(node) if isinstance(node, Select) else None
 
-    def resolve(self, node: Expr) -> Run:
+    def plan_read(self, node: Expr) -> NodeFunction:
         """Return a function that reads a variable, or a path such as `a.b[c]`.
 
         The function does not add the cost of reading the variable itself.
         """
-        name = self.variable(node)
+        name = self.variable_name(node)
         if name is not None:
             return lambda scope: _read_variable(scope, name)
         if isinstance(node, Call) and node.function == tree.IF:
-            return self.choice(node)
+            return self.plan_conditional(node)
         # The last step of a path is at the top of the tree, so the steps are found backwards.
         steps = []
         start = node
-        while start not in self.checked.qualified:
+        while start not in self.checked.qualified_names:
             if isinstance(start, Select):
                 get_key = _plan_constant(start.field)
-                steps.append(_PathStep(get_key, is_optional=False, is_presence_test=start.test))
+                steps.append(
+                    _PathStep(get_key, is_optional=False, is_presence_test=start.is_presence_test)
+                )
                 start = start.operand
             elif isinstance(start, Call) and start.function in _INDEX_OPERATORS:
-                get_key = self.resolve(start.args[1])
+                get_key = self.plan_read(start.args[1])
                 is_optional = start.function != tree.INDEX
                 steps.append(_PathStep(get_key, is_optional, is_presence_test=False))
                 start = start.args[0]
@@ -245,9 +255,9 @@ class Planner:
                 break
         if not steps:
             return self.plan(node)
-        return self.path(self.resolve(start), steps[::-1])
+        return self.path(self.plan_read(start), steps[::-1])
 
-    def path(self, start: Run, steps: list[_PathStep]) -> Run:
+    def path(self, start: NodeFunction, steps: list[_PathStep]) -> NodeFunction:
         """Return a function that evaluates `start`, and then looks up each step's key in turn.
 
         From the first optional value or step on, a missing key is not an error, and the result is
@@ -275,17 +285,17 @@ class Planner:
                     return result_if_missing
                 if not item:
                     problem = "index out of bounds" if isinstance(value, list) else "no such key"
-                    raise EvaluationError(f"{problem}: {show(key)}")
+                    raise EvaluationError(f"{problem}: {format_for_error(key)}")
                 value = item[0]
             return Optional((value,)) if is_optional else value
 
         return walk
 
-    def choice(self, node: Call) -> Run:
+    def plan_conditional(self, node: Call) -> NodeFunction:
         """Return a function that evaluates a conditional, `a ? b : c`."""
         condition = self.plan(node.args[0])
-        if_true = self.resolve(node.args[1])
-        if_false = self.resolve(node.args[2])
+        if_true = self.plan_read(node.args[1])
+        if_false = self.plan_read(node.args[2])
 
         def choose(scope: Scope) -> object:
             value = condition(scope)
@@ -295,9 +305,12 @@ class Planner:
 
         return choose
 
-    def list_of(self, node: ListOf) -> Run:
+    def plan_list(self, node: ListOf) -> NodeFunction:
         """Return a function that builds a list. An item `?x` is left out if x has no value."""
-        items = [(self.plan(item), index in node.optional) for index, item in enumerate(node.items)]
+        items = [
+            (self.plan(item), index in node.optional_indexes)
+            for index, item in enumerate(node.items)
+        ]
 
         def build_list(scope: Scope) -> object:
             result = []
@@ -310,14 +323,14 @@ class Planner:
                 else:
                     raise EvaluationError(
                         "cannot initialize optional list element from non-optional value "
-                        f"{show(value)}"
+                        f"{format_for_error(value)}"
                     )
-            scope.meter.add(LIST if items else 0)
+            scope.meter.add(LIST_CREATION_COST if items else 0)
             return result
 
         return build_list
 
-    def map_of(self, node: MapOf) -> Run:
+    def plan_map(self, node: MapOf) -> NodeFunction:
         """Return a function that builds a map. An entry `?k: x` is left out if x has no value."""
         entries = [
             (self.plan(entry.key), self.plan(entry.value), entry.optional) for entry in node.entries
@@ -334,21 +347,21 @@ class Planner:
                     result[key] = value
                 elif not isinstance(value, Optional):
                     raise EvaluationError(
-                        f"cannot initialize optional entry '{show(key)}' from non-optional value "
-                        f"{show(value)}"
+                        f"cannot initialize optional entry '{format_for_error(key)}' "
+                        f"from non-optional value {format_for_error(value)}"
                     )
                 elif value.content:
                     result[key] = value.content[0]
-            scope.meter.add(MAP if entries else 0)
+            scope.meter.add(MAP_CREATION_COST if entries else 0)
             return result
 
         return build_map
 
-    def call(self, node: Call) -> Run:
+    def plan_call(self, node: Call) -> NodeFunction:
         """Return a function that evaluates a call of a function, a method or an operator."""
         # `sets.contains(a, b)` is parsed like a method call, but "sets.contains" is one name.
-        function = self.checked.qualified.get(node, node.function)
-        is_method = node.target is not None and node not in self.checked.qualified
+        function = self.checked.qualified_names.get(node, node.function)
+        is_method = node.target is not None and node not in self.checked.qualified_names
         arg_nodes = (node.target, *node.args) if is_method and node.target else node.args
         args = [self.plan(arg) for arg in arg_nodes]
         if function in (tree.AND, tree.OR):
@@ -364,10 +377,10 @@ class Planner:
         if function == "@in" and len(overloads) == 1 and isinstance(arg_nodes[1], ListOf):
             if not arg_nodes[1].items:
                 return lambda _: False
-            if self.constant(arg_nodes[1]):
-                return lambda scope: BINARY["@in"](args[0](scope), args[1](scope))
+            if self.constant_value(arg_nodes[1]):
+                return lambda scope: BINARY_OPERATORS["@in"](args[0](scope), args[1](scope))
         # A constant regular expression is compiled now, so an invalid one is a compile error.
-        pattern = self.constant(arg_nodes[1]) if function in _REGEX_FUNCTIONS else None
+        pattern = self.constant_value(arg_nodes[1]) if function in _REGEX_FUNCTIONS else None
         if pattern:
             self.run_at_compile_time(lambda: regex.compile_pattern(str(pattern[0])))
         return _plan_ordinary_call(function, overloads, args, requires_string=bool(pattern))
@@ -381,7 +394,7 @@ class Planner:
         is_accumulator = isinstance(first_arg, Name) and first_arg.name == tree.ACCUMULATOR
         return node.function == "_+_" and is_accumulator and isinstance(node.args[1], ListOf)
 
-    def fold(self, node: Fold) -> Run:
+    def plan_loop(self, node: Fold) -> NodeFunction:
         """Return a function that runs a loop, which a macro such as all() has expanded to.
 
         The loop's accumulator starts as `start`. For each item, the loop stops if `condition` is
@@ -394,10 +407,10 @@ class Planner:
             loop_scope = Scope(dict(scope.names), scope.meter)
             names = loop_scope.names
             # cel.bind() is a loop too, and its value is computed only if it is used.
-            names[node.total] = _LazyVariable(start, scope)
+            names[node.accumulator] = _LazyVariable(start, scope)
             if not isinstance(items, list | dict):
                 go_type = f"types.{type_name(items).capitalize()}"
-                if not node.second:
+                if not node.second_variable:
                     raise EvaluationError(f"got '{go_type}', expected iterable type")
                 raise EvaluationError(f"unsupported comprehension range type: {go_type}")
             pairs: Iterable[tuple[object, object]] = (
@@ -406,19 +419,21 @@ class Planner:
             for key, value in pairs:
                 # Two variables get the key or index, and the value. A single variable gets the
                 # key of a map, but the value of a list.
-                names[node.variable] = key if node.second or isinstance(items, dict) else value
-                if node.second:
-                    names[node.second] = value
+                names[node.variable] = (
+                    key if node.second_variable or isinstance(items, dict) else value
+                )
+                if node.second_variable:
+                    names[node.second_variable] = value
                 if condition(loop_scope) is False:
                     break
                 try:
-                    names[node.total] = step(loop_scope)
+                    names[node.accumulator] = step(loop_scope)
                 except EvaluationError as error:
                     # A later item may still decide all() or exists(), despite this error.
-                    names[node.total] = error
+                    names[node.accumulator] = error
             # `result` must see the outer variables that the loop variables have shadowed.
-            for name in (node.variable, node.second):
-                if name in scope.names and name != node.total:
+            for name in (node.variable, node.second_variable):
+                if name in scope.names and name != node.accumulator:
                     names[name] = scope.names[name]
             return result(loop_scope)
 
@@ -426,8 +441,12 @@ class Planner:
 
 
 def _plan_ordinary_call(
-    function: str, overloads: tuple[Overload, ...], args: list[Run], *, requires_string: bool
-) -> Run:
+    function: str,
+    overloads: tuple[Overload, ...],
+    args: list[NodeFunction],
+    *,
+    requires_string: bool,
+) -> NodeFunction:
     """Return a function that evaluates the arguments, adds the call's cost, and makes the call.
 
     With `requires_string`, the call fails unless its first argument is a string.
@@ -452,7 +471,7 @@ def _plan_ordinary_call(
 
 
 def _evaluate_arguments(
-    args: list[Run], scope: Scope
+    args: list[NodeFunction], scope: Scope
 ) -> tuple[list[object], EvaluationError | None]:
     """Evaluate the arguments of a call, and return their values and the first error.
 
@@ -474,20 +493,20 @@ def _evaluate_arguments(
 
 def _find_implementation(function: str, overloads: tuple[Overload, ...]) -> Callable[..., object]:
     """Return the Python function that computes a CEL operator or function from its arguments."""
-    if function in BINARY:
-        return BINARY[function]
-    if function in UNARY:
-        return UNARY[function]
+    if function in BINARY_OPERATORS:
+        return BINARY_OPERATORS[function]
+    if function in UNARY_OPERATORS:
+        return UNARY_OPERATORS[function]
 
     def call_overload(*values: object) -> object:
         if values:
             check_first_operand(function, values[0])
-        return run(function, overloads, list(values))
+        return call_function(function, overloads, list(values))
 
     return call_overload
 
 
-def _plan_logical_operator(operands: list[Run], *, decisive: bool) -> Run:
+def _plan_logical_operator(operands: list[NodeFunction], *, decisive: bool) -> NodeFunction:
     """Return a function that evaluates `&&` or `||` on these operands.
 
     `decisive` is the value that decides the result: false for `&&`, true for `||`. If one operand
@@ -513,7 +532,7 @@ def _plan_logical_operator(operands: list[Run], *, decisive: bool) -> Run:
     return decide
 
 
-def _plan_loop_condition(arg: Run) -> Run:
+def _plan_loop_condition(arg: NodeFunction) -> NodeFunction:
     """Return a function that evaluates a loop's condition. An error counts as true."""
 
     def test(scope: Scope) -> object:
@@ -527,7 +546,7 @@ def _plan_loop_condition(arg: Run) -> Run:
     return test
 
 
-def _plan_optional_or(first: Run, fallback: Run, *, unwrap: bool) -> Run:
+def _plan_optional_or(first: NodeFunction, fallback: NodeFunction, *, unwrap: bool) -> NodeFunction:
     """Return a function that evaluates `first.or(fallback)`, or with `unwrap`, `orValue()`.
 
     `fallback` is evaluated only if `first` is an optional without a value.
@@ -544,7 +563,7 @@ def _plan_optional_or(first: Run, fallback: Run, *, unwrap: bool) -> Run:
     return choose
 
 
-def _plan_append(get_accumulator: Run, get_new_items: Run) -> Run:
+def _plan_append(get_accumulator: NodeFunction, get_new_items: NodeFunction) -> NodeFunction:
     """Return a function that extends the list that a macro is building, without copying it."""
 
     def append(scope: Scope) -> object:

@@ -12,7 +12,7 @@ from kschedx.model.cel.checker import children
 from kschedx.model.cel.errors import CelError
 from kschedx.model.cel.evaluator import Planner, evaluate
 from kschedx.model.cel.tree import Call, Expr, Fold, Literal, Name, Select
-from kschedx.model.cel.values import Optional, Quantity, Semver, show
+from kschedx.model.cel.values import Optional, Quantity, Semver, format_for_error
 
 
 class Reading(Record):
@@ -39,7 +39,9 @@ class DecidingPart(Record):
     """The values that the subexpression read, without repetitions."""
 
 
-def decide(text: str, node: Expr, plan: Planner, names: dict[str, object]) -> DecidingPart:
+def find_deciding_part(
+    text: str, node: Expr, plan: Planner, names: dict[str, object]
+) -> DecidingPart:
     """Find the smallest subexpression that decided the result of the whole expression.
 
     `text` is the expression, `node` is the root of its syntax tree, and `plan` evaluates the nodes
@@ -75,7 +77,7 @@ class _Explainer:
             # This loop is what `cel.bind(name, value, result)` expands to. Define the name, so
             # that the parts of `result` can be evaluated separately.
             value, _ = self.try_evaluate(node.start)
-            self.variables[node.total] = value
+            self.variables[node.accumulator] = value
             return self.find_deciding_node(node.result)
         if not isinstance(node, Call):
             return node
@@ -116,7 +118,9 @@ class _Explainer:
 
     def format_value(self, node: Expr) -> str | None:
         """Return the value of a path as text, or None if the device does not have the value."""
-        if isinstance(node, Select) and node.test:  # For `has(a.b)`, show the value of `a`.
+        if (
+            isinstance(node, Select) and node.is_presence_test
+        ):  # For `has(a.b)`, show the value of `a`.
             node = node.operand
         value, error = self.try_evaluate(node)
         if isinstance(value, Optional) and value.content:
@@ -125,4 +129,4 @@ class _Explainer:
             return None
         if isinstance(value, Quantity | Semver):
             return value.text
-        return go_quote(value) if isinstance(value, str) else show(value)
+        return go_quote(value) if isinstance(value, str) else format_for_error(value)

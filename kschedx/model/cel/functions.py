@@ -38,7 +38,7 @@ from kschedx.model.cel.values import (
     Semver,
     TypeValue,
     contains,
-    is_valid,
+    make_validity_test,
     type_name,
 )
 
@@ -48,21 +48,21 @@ _Implementation = Callable[..., object]
 class Overload(Record):
     """One signature of a function, with its implementation."""
 
-    method: bool
+    is_method: bool
     """Whether the call is written `receiver.function(...)`."""
     args: tuple[Type, ...]
     """The types of the arguments. For a method, the first is the receiver."""
     result: Type
-    run: _Implementation | None
+    implementation: _Implementation | None
     """The implementation. None if the evaluator handles the call itself, or cannot evaluate it."""
 
-    def takes(self, values: list[object]) -> bool:
+    def accepts(self, values: list[object]) -> bool:
         """Return whether this overload accepts the values as its arguments.
 
         The types of the items inside lists and maps are not checked.
         """
         return len(values) == len(self.args) and all(
-            arg_type.variable or is_dynamic(arg_type) or arg_type.name == type_name(value)
+            arg_type.is_variable or is_dynamic(arg_type) or arg_type.name == type_name(value)
             for arg_type, value in zip(self.args, values, strict=True)
         )
 
@@ -138,7 +138,7 @@ def _operator_rows() -> list[tuple[str, _Implementation | None]]:
 
 def _to_quantity(value: object) -> Quantity:
     """Convert the argument of add() or sub(), which is a quantity or an int, to a quantity."""
-    return value if isinstance(value, Quantity) else Quantity.whole(int(str(value)))
+    return value if isinstance(value, Quantity) else Quantity.from_int(int(str(value)))
 
 
 def _parse_semver(text: str, normalize: bool = False) -> Semver:  # noqa: FBT001, FBT002 - as in CEL
@@ -150,7 +150,7 @@ def _compare(a: Quantity | Semver, b: Quantity | Semver) -> int:
     if isinstance(a, Quantity) and isinstance(b, Quantity):
         return (a.nano > b.nano) - (a.nano < b.nano)
     if isinstance(a, Semver) and isinstance(b, Semver):
-        return (a.order() > b.order()) - (a.order() < b.order())
+        return (a.sort_key() > b.sort_key()) - (a.sort_key() < b.sort_key())
     raise AssertionError((a, b))
 
 
@@ -239,14 +239,14 @@ FUNCTIONS: Final = _build_table(
     ("flatten(list(list(T));) list(T) | flatten(list(dyn); int) list(dyn)", lists.flatten),
     *((f"sort(list({name});) list({name})", lists.sort) for name in _ORDERED_TYPES),
     (_for_each_type("@sortByAssociatedKeys(list(T); X) list(T)", _SORTABLE_LIST_TYPES), lists.sort),
-    ("lists.range(int) list(int)", lists.numbers),
+    ("lists.range(int) list(int)", lists.range_list),
     ("reverse(list(T);) list(T)", lambda items: items[::-1]),
     ("distinct(list(T);) list(T)", lists.distinct),
     ("sets.contains(list(T), list(T)) bool", lists.has_all),
     ("sets.equivalent(list(T), list(T)) bool", lists.same_set),
     ("sets.intersects(list(T), list(T)) bool", lambda a, b: any(contains(b, x) for x in a)),
-    ("cel.@mapInsert(map(K, V), K, V) map(K, V)", lists.insert),
-    ("cel.@mapInsert(map(K, V), map(K, V)) map(K, V)", lists.insert),
+    ("cel.@mapInsert(map(K, V), K, V) map(K, V)", lists.insert_into_map),
+    ("cel.@mapInsert(map(K, V), map(K, V)) map(K, V)", lists.insert_into_map),
     # Optional values
     ("optional.of(V) optional_type(V)", lambda value: Optional((value,))),
     ("optional.ofNonZeroValue(V) optional_type(V)", lists.optional_of_non_zero),
@@ -261,9 +261,9 @@ FUNCTIONS: Final = _build_table(
     ("unwrapOpt(list(optional_type(V));) list(V)", _unwrap_optionals),
     # Quantities and versions
     ("quantity(string) kubernetes.Quantity", Quantity.parse),
-    ("isQuantity(string) bool", is_valid(Quantity.parse)),
+    ("isQuantity(string) bool", make_validity_test(Quantity.parse)),
     ("sign(kubernetes.Quantity) int", lambda q: (q.nano > 0) - (q.nano < 0)),
-    ("isInteger(kubernetes.Quantity;) bool", is_valid(Quantity.as_integer)),
+    ("isInteger(kubernetes.Quantity;) bool", make_validity_test(Quantity.as_integer)),
     ("asInteger(kubernetes.Quantity;) int", Quantity.as_integer),
     ("asApproximateFloat(kubernetes.Quantity;) double", Quantity.as_float),
     (
@@ -277,7 +277,7 @@ FUNCTIONS: Final = _build_table(
         lambda q, other: q.plus(_to_quantity(other), -1),
     ),
     ("semver(string) kubernetes.Semver | semver(string, bool) kubernetes.Semver", _parse_semver),
-    ("isSemver(string) bool | isSemver(string, bool) bool", is_valid(_parse_semver)),
+    ("isSemver(string) bool | isSemver(string, bool) bool", make_validity_test(_parse_semver)),
     ("major(kubernetes.Semver;) int", lambda version: version.numbers[0]),
     ("minor(kubernetes.Semver;) int", lambda version: version.numbers[1]),
     ("patch(kubernetes.Semver;) int", lambda version: version.numbers[2]),
@@ -293,22 +293,22 @@ FUNCTIONS: Final = _build_table(
 """The overloads of every CEL function and operator, by name."""
 
 
-SINCE: Final = {"includes": 36}
+ADDED_IN_MINOR: Final = {"includes": 36}
 """The Kubernetes minor version that added a function. Other functions are always available."""
 _UNNAMED_IN_ERRORS: Final = frozenset(("contains", "startsWith", "endsWith", "matches"))
 """Functions whose "no such overload" error does not name the function."""
 
 
-def run(function: str, overloads: tuple[Overload, ...], values: list[object]) -> object:
+def call_function(function: str, overloads: tuple[Overload, ...], values: list[object]) -> object:
     """Call the overload of a function that accepts these values. Raises EvaluationError.
 
     Operators are not handled here.
     """
     for overload in overloads:
-        if overload.takes(values):
-            if overload.run is None:
+        if overload.accepts(values):
+            if overload.implementation is None:
                 raise NotEvaluatedError(f"kschedx does not evaluate {function}()")
-            return overload.run(*values)
+            return overload.implementation(*values)
     if function in _UNNAMED_IN_ERRORS:
         raise EvaluationError(NO_OVERLOAD)
     types = ", ".join(map(type_name, values))

@@ -16,7 +16,7 @@ from functools import cmp_to_key
 from itertools import pairwise
 from typing import Final
 
-from kschedx.model.cel.arithmetic import BINARY
+from kschedx.model.cel.arithmetic import BINARY_OPERATORS
 from kschedx.model.cel.errors import EvaluationError
 from kschedx.model.cel.values import (
     NO_OVERLOAD,
@@ -26,9 +26,9 @@ from kschedx.model.cel.values import (
     compare,
     contains,
     equal,
-    find,
+    find_in_map,
+    format_for_error,
     index_of,
-    show,
 )
 
 ZEROS: Final = {"uint": Uint(0), "double": 0.0, "duration": Duration(0)}
@@ -45,7 +45,7 @@ def sum_from(zero: object) -> Callable[[list[object]], object]:
     def add_all(items: list[object]) -> object:
         total = zero
         for item in items:
-            total = BINARY["_+_"](total, item)
+            total = BINARY_OPERATORS["_+_"](total, item)
         return total
 
     return add_all
@@ -141,7 +141,7 @@ def sort(items: list[object], keys: list[object] | None = None) -> list[object]:
     return [items[index] for index in sorted_indexes]
 
 
-def numbers(count: int) -> list[object]:
+def range_list(count: int) -> list[object]:
     """Implement `lists.range(count)`."""
     return list(range(count))
 
@@ -164,7 +164,7 @@ def same_set(a: list[object], b: list[object]) -> bool:
     return has_all(a, b) and has_all(b, a)
 
 
-def insert(target: dict[object, object], *entry: object) -> dict[object, object]:
+def insert_into_map(target: dict[object, object], *entry: object) -> dict[object, object]:
     """Add entries to the map `target`, for the macros transformMap() and transformMapEntry().
 
     `entry` is either a key and a value, or a single map whose entries are all added.
@@ -173,8 +173,8 @@ def insert(target: dict[object, object], *entry: object) -> dict[object, object]
     if not isinstance(new_entries, dict):
         return target
     for key, value in new_entries.items():
-        if find(target, key):
-            raise EvaluationError(f"insert failed: key {show(key)} already exists")
+        if find_in_map(target, key):
+            raise EvaluationError(f"insert failed: key {format_for_error(key)} already exists")
         target[key] = value
     return target
 

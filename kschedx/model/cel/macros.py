@@ -57,9 +57,11 @@ def _variable_name(node: Expr, problem: str) -> str:
     Raises SourceError with the message `problem` if the node is not a plain name.
     """
     if not isinstance(node, Name):
-        raise SourceError(node.place.at, problem)
+        raise SourceError(node.place.error_offset, problem)
     if node.name == "__result__":
-        raise SourceError(node.place.at, "iteration variable overwrites accumulator variable")
+        raise SourceError(
+            node.place.error_offset, "iteration variable overwrites accumulator variable"
+        )
     return node.name
 
 
@@ -67,8 +69,8 @@ def _expand_has(call: Call) -> Expr:
     """Expand `has(a.b)` into a field selection that only tests whether the field exists."""
     field = call.args[0]
     if not isinstance(field, Select):
-        raise SourceError(field.place.at, "invalid argument to has() macro")
-    return Select(call.place, field.operand, field.field, test=True)
+        raise SourceError(field.place.error_offset, "invalid argument to has() macro")
+    return Select(call.place, field.operand, field.field, is_presence_test=True)
 
 
 def _expand_bind(place: SourcePosition, name: str, value: Expr, result: Expr) -> Expr:
@@ -99,7 +101,7 @@ class _LoopBuilder:
         variable_count = 2 if two_variables else 1
         self.variables = [_variable_name(arg, problem) for arg in call.args[:variable_count]]
         if two_variables and self.variables[0] == self.variables[1]:
-            offset = call.args[1].place.at
+            offset = call.args[1].place.error_offset
             raise SourceError(offset, f"duplicate variable name: {self.variables[0]}")
         self.accumulator = Name(call.place, ACCUMULATOR)
 

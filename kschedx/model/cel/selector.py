@@ -146,13 +146,13 @@ class CelSelector(Record, eq=False):
 
         This method never raises an exception.
         """
-        from kschedx.model.cel.explain import DecidingPart, decide
+        from kschedx.model.cel.explain import DecidingPart, find_deciding_part
 
         try:
             variables = device.variables
         except EvaluationError as error:  # no part of the expression is to blame
             return DecidingPart(self.expression, None, str(error))
-        return decide(self.expression, self._tree, self._planner, variables)
+        return find_deciding_part(self.expression, self._tree, self._planner, variables)
 
 
 @lru_cache(maxsize=4096)
@@ -176,8 +176,8 @@ def compile_selector(expression: str, minor: int) -> CelSelector:
         # may be a bool, and is valid.
         attribute_type = DYN if minor >= _LIST_ATTRIBUTES_MINOR else ANY
         checked = Checker(attribute_type, minor).check(tree)
-        if checked.mistakes:
-            raise CompileError(_format_errors(expression, checked.mistakes))
+        if checked.errors:
+            raise CompileError(_format_errors(expression, checked.errors))
         if checked.types[tree] not in (BOOL, attribute_type):
             result_type = checked.types[tree]
             raise CompileError(f"must evaluate to bool or the unknown type, not {result_type}")
@@ -190,8 +190,8 @@ def compile_selector(expression: str, minor: int) -> CelSelector:
 def _format_errors(expression: str, errors: list[SourceError]) -> str:
     """Format compile errors in source order, each with its line and a caret below it."""
     lines = []
-    for error in sorted(errors, key=lambda error: error.at):
-        text_before = expression[: error.at]
+    for error in sorted(errors, key=lambda error: error.offset):
+        text_before = expression[: error.offset]
         line_number = text_before.count("\n") + 1
         column = len(text_before) - (text_before.rfind("\n") + 1)
         line = expression.split("\n")[line_number - 1].replace("\t", " ")

@@ -25,8 +25,8 @@ from kschedx.model.cel.values import (
     Duration,
     Timestamp,
     TypeValue,
+    format_for_error,
     go_float,
-    show,
     type_name,
 )
 
@@ -149,7 +149,7 @@ def join(items: list[object], separator: str = "") -> str:
     texts = []
     for item in items:
         if not isinstance(item, str):
-            raise EvaluationError(f"join: invalid input: {show(item)}")
+            raise EvaluationError(f"join: invalid input: {format_for_error(item)}")
         texts.append(item)
     _check_length(sum(map(len, texts)) + len(separator) * len(texts))
     return separator.join(texts)
@@ -207,7 +207,7 @@ def format_verbs(text: str) -> list[str]:
     return [match[2] for match in _CLAUSE.finditer(text) if match[0] != "%%"]
 
 
-def format_error(verb: str, kind: str) -> str:
+def format_verb_error(verb: str, kind: str) -> str:
     """Return the error message if a format verb does not accept values of the type named `kind`.
 
     `verb` is a letter, such as "d" for `%d`, or empty if the format string ends with "%". Return ""
@@ -224,7 +224,7 @@ def format_error(verb: str, kind: str) -> str:
 
 def _format_clause(value: object, verb: str, precision: str | None) -> str:
     """Format a value for one clause. For "%.2f", `verb` is "f" and `precision` is "2"."""
-    problem = format_error(verb, type_name(value))
+    problem = format_verb_error(verb, type_name(value))
     if problem:
         raise EvaluationError(problem)
     if verb == "s":
@@ -256,7 +256,7 @@ def _format_as_string(value: object) -> str:
         return value.name
     if isinstance(value, bytes):
         return value.decode(errors="replace")
-    return go_float(value) if isinstance(value, float) else show(value)
+    return go_float(value) if isinstance(value, float) else format_for_error(value)
 
 
 _LITERAL_FORMS: Final[dict[type, Callable[[str], str]]] = {

@@ -63,7 +63,7 @@ def to_timestamp(nanoseconds: int) -> Timestamp:
     return Timestamp(nanoseconds)
 
 
-def calculate(function: str, a: Duration | Timestamp, b: Duration | Timestamp) -> object:
+def add_or_subtract(function: str, a: Duration | Timestamp, b: Duration | Timestamp) -> object:
     """Add or subtract durations and timestamps. `function` is the operator, "_+_" or "_-_".
 
     Raises EvaluationError for an overflow, for any other operator, for the sum of two timestamps,

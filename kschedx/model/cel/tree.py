@@ -12,7 +12,7 @@ from kschedx.base.record import Record
 class SourcePosition(NamedTuple):
     """The position of a node in the expression's text."""
 
-    at: int
+    error_offset: int
     """The offset that errors point to, which is the node's operator, dot or bracket."""
     start: int
     """The offset of the node's first character."""
@@ -43,7 +43,7 @@ class Select(Expr, eq=False):
 
     operand: Expr
     field: str
-    test: bool = False
+    is_presence_test: bool = False
     """Whether this is the presence test, which gives a bool instead of the field's value."""
 
 
@@ -60,7 +60,7 @@ class ListOf(Expr, eq=False):
     """A list literal, such as `[a, ?b]`."""
 
     items: tuple[Expr, ...]
-    optional: frozenset[int] = frozenset()
+    optional_indexes: frozenset[int] = frozenset()
     """The indexes of the items that are written with `?`, and left out if they have no value."""
 
 
@@ -91,12 +91,12 @@ class Fold(Expr, eq=False):
         return result
     """
 
-    over: Expr
+    iterable: Expr
     """The list or map to loop over."""
     variable: str
-    second: str
+    second_variable: str
     """The loop's second variable, such as `v` in `m.all(k, v, ...)`; empty if it has none."""
-    total: str
+    accumulator: str
     """The name of the accumulator variable."""
     start: Expr
     condition: Expr

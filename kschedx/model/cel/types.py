@@ -28,7 +28,7 @@ class Type(Record):
         return f"{name}({', '.join(map(str, self.parameters))})" if self.parameters else name
 
     @property
-    def variable(self) -> bool:
+    def is_variable(self) -> bool:
         """Whether this is a type variable, such as the A in list(A)."""
         return self.name[0] == "_"
 
@@ -89,10 +89,10 @@ class Bindings:
     """The type inferred for each type variable, such as int for the A in list(A)."""
 
     def __init__(self) -> None:
-        self.known: dict[Type, Type] = {}
+        self.bound_types: dict[Type, Type] = {}
         self._variable_count = 0
 
-    def fresh(self) -> Type:
+    def new_variable(self) -> Type:
         """Return a new type variable, which is not bound yet."""
         self._variable_count += 1
         return Type(f"_{self._variable_count}")
@@ -105,8 +105,8 @@ class Bindings:
         new_variables: dict[Type, Type] = {}
 
         def rename(kind: Type) -> Type:
-            if kind.variable:
-                return new_variables.setdefault(kind, self.fresh())
+            if kind.is_variable:
+                return new_variables.setdefault(kind, self.new_variable())
             if not kind.parameters:
                 return kind
             return Type(kind.name, tuple(map(rename, kind.parameters)))
@@ -115,9 +115,9 @@ class Bindings:
 
     def resolve(self, kind: Type, *, final: bool = False) -> Type:
         """Replace the bound type variables in a type. With `final`, unbound ones become dyn."""
-        while kind in self.known:
-            kind = self.known[kind]
-        if kind.variable:
+        while kind in self.bound_types:
+            kind = self.bound_types[kind]
+        if kind.is_variable:
             return DYN if final else kind
         if not kind.parameters:
             return kind
@@ -129,19 +129,19 @@ class Bindings:
 
         If they match, type variables are bound accordingly. Otherwise the bindings stay unchanged.
         """
-        saved_bindings = dict(self.known)
+        saved_bindings = dict(self.bound_types)
         if len(wanted) == len(given) and all(map(self._is_assignable, given, wanted)):
             return True
-        self.known = saved_bindings
+        self.bound_types = saved_bindings
         return False
 
     def _is_assignable(self, given: Type, wanted: Type) -> bool:
         """Return whether one type matches another, and bind type variables so that it does."""
-        if wanted.variable:
+        if wanted.is_variable:
             succeeded, was_bound = self._try_to_bind(given, wanted)
             if succeeded or was_bound:
                 return succeeded
-        if given.variable:
+        if given.is_variable:
             succeeded, _ = self._try_to_bind(wanted, given)
             return succeeded
         if given in _WILDCARD_TYPES or wanted in _WILDCARD_TYPES:
@@ -162,11 +162,11 @@ class Bindings:
         """
         if kind == variable:
             return True, True
-        bound_type = self.known.get(variable)
+        bound_type = self.bound_types.get(variable)
         if bound_type is None:
             if self._occurs_in(variable, kind):
                 return False, False
-            self.known[variable] = kind
+            self.bound_types[variable] = kind
             return True, False
         if kind == bound_type:
             return True, True
@@ -175,7 +175,7 @@ class Bindings:
         # The variable now has to stand for both types, so it gets the more general one.
         general = more_general(kind, bound_type)
         if not self._occurs_in(variable, general):
-            self.known[variable] = general
+            self.bound_types[variable] = general
         return True, True
 
     def _occurs_in(self, variable: Type, kind: Type) -> bool:
@@ -183,8 +183,8 @@ class Bindings:
 
         Binding the variable to such a type would make an infinite type.
         """
-        while kind in self.known and kind != variable:
-            kind = self.known[kind]
+        while kind in self.bound_types and kind != variable:
+            kind = self.bound_types[kind]
         if kind == variable:
             return True
         return any(self._occurs_in(variable, parameter) for parameter in kind.parameters)
@@ -197,9 +197,9 @@ def more_general(first: Type, second: Type) -> Type:
 
 def _is_less_specific(first: Type, second: Type) -> bool:
     """Return whether `first` is at least as general as `second`, as list(dyn) is for list(int)."""
-    if first.variable or is_dynamic(first):
+    if first.is_variable or is_dynamic(first):
         return True
-    if second.variable or is_dynamic(second):
+    if second.is_variable or is_dynamic(second):
         return False
     same_shape = first.name == second.name and len(first.parameters) == len(second.parameters)
     return same_shape and all(map(_is_less_specific, first.parameters, second.parameters))

@@ -98,7 +98,7 @@ def fits_int64(number: int) -> bool:
     return -(1 << 63) <= number < 1 << 63
 
 
-def is_valid(parse: Callable[..., object]) -> Callable[..., bool]:
+def make_validity_test(parse: Callable[..., object]) -> Callable[..., bool]:
     """Turn a parsing function, such as quantity(), into a test, such as isQuantity()."""
 
     def test(*args: object) -> bool:
@@ -174,7 +174,7 @@ class Quantity(Record):
         return cls(amount, scale if is_int64 else None, text=text)
 
     @classmethod
-    def whole(cls, number: int) -> Quantity:
+    def from_int(cls, number: int) -> Quantity:
         """Return the quantity for an integer."""
         return cls(number * 10**9, 0)
 
@@ -211,7 +211,7 @@ class Semver(Record):
 
     numbers: tuple[int, int, int]
     """The major, minor and patch numbers."""
-    pre: tuple[tuple[bool, int, str], ...]
+    pre_release: tuple[tuple[bool, int, str], ...]
     """The pre-release identifiers, such as "rc" and "1" in "2.0.0-rc.1".
 
     Each is a sort key that puts numbers before words: (False, number, "") or (True, 0, word).
@@ -219,10 +219,14 @@ class Semver(Record):
     text: str = ""
 
     def __eq__(self, other: object) -> bool:
-        return isinstance(other, Semver) and self.numbers == other.numbers and self.pre == other.pre
+        return (
+            isinstance(other, Semver)
+            and self.numbers == other.numbers
+            and self.pre_release == other.pre_release
+        )
 
     def __hash__(self) -> int:
-        return hash((self.numbers, self.pre))
+        return hash((self.numbers, self.pre_release))
 
     @classmethod
     @lru_cache(maxsize=1024)
@@ -258,9 +262,9 @@ class Semver(Record):
         parts += ["0"] * missing_count
         return cls.parse(".".join(parts))
 
-    def order(self) -> tuple[object, ...]:
+    def sort_key(self) -> tuple[object, ...]:
         """Return a sort key. A pre-release comes before the release with the same numbers."""
-        return self.numbers, not self.pre, self.pre
+        return self.numbers, not self.pre_release, self.pre_release
 
 
 def _parse_version_number(part: str, digits: str) -> int:
@@ -282,7 +286,7 @@ def _parse_unsigned(digits: str) -> int:
 
 
 def _parse_pre_release(word: str) -> tuple[bool, int, str]:
-    """Parse one pre-release identifier into a sort key, as described at `Semver.pre`."""
+    """Parse one pre-release identifier into a sort key, as described at `Semver.pre_release`."""
     if not word:
         raise EvaluationError("Prerelease is empty")
     if _DIGITS.issuperset(word):
@@ -345,7 +349,7 @@ def type_name(value: object) -> str:
     return _TYPE_NAMES.get(type(value), "map")  # The default is for DomainMap.
 
 
-def find(mapping: dict[object, object], key: object) -> tuple[object, ...]:
+def find_in_map(mapping: dict[object, object], key: object) -> tuple[object, ...]:
     """Look up a key in a CEL map. Return (value,), or () if the key is missing."""
     try:
         has_key = key in mapping
@@ -368,7 +372,7 @@ def equal(a: object, b: object) -> bool:
     if isinstance(a, dict):
         if not isinstance(b, dict) or len(a) != len(b):
             return False
-        pairs = ((value, find(b, key)) for key, value in a.items())
+        pairs = ((value, find_in_map(b, key)) for key, value in a.items())
         return all(in_b and _items_equal(value, in_b[0]) for value, in_b in pairs)
     if isinstance(a, Optional):
         if not isinstance(b, Optional) or len(a.content) != len(b.content):
@@ -435,7 +439,7 @@ ESCAPES: Final[dict[str, str | int | None]] = {
 """The escape sequence for each character that needs one in a quoted string."""
 
 
-def show(value: object) -> str:
+def format_for_error(value: object) -> str:
     """Format a value for an error message."""
     if isinstance(value, bool):
         return "true" if value else "false"

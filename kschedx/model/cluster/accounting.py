@@ -16,7 +16,7 @@ from functools import lru_cache
 from typing import Final, Self
 
 from kschedx.base.record import Record, field
-from kschedx.model.api.feature_gates import RESIZE_PREEMPTION
+from kschedx.model.api.feature_gates import RESIZE_PREEMPTION_GATE
 from kschedx.model.api.label_syntax import label_key_error
 from kschedx.model.api.numbers import MAX_INT64, MIN_INT64
 from kschedx.model.api.pod import Container, ContainerStatus, Pod, PodSpec, ResourceList
@@ -100,7 +100,7 @@ class Accounting(Record):
 
 
 @lru_cache(maxsize=4096)
-def is_extended(resource: str) -> bool:
+def is_extended_resource(resource: str) -> bool:
     """Return whether this is an extended resource, such as "nvidia.com/gpu".
 
     Upstream: pkg/apis/core/v1/helper IsExtendedResourceName.
@@ -116,7 +116,7 @@ def is_extended(resource: str) -> bool:
 
 
 @lru_cache(maxsize=4096)
-def is_scalar(resource: str) -> bool:
+def is_scalar_resource(resource: str) -> bool:
     """Return whether this is a scalar resource, such as huge pages or an extended resource.
 
     Upstream: pkg/scheduler/util IsScalarResourceName.
@@ -124,14 +124,14 @@ def is_scalar(resource: str) -> bool:
     return (
         resource.startswith((HUGEPAGES, "attachable-volumes-"))
         or _NATIVE_DOMAIN in resource
-        or is_extended(resource)
+        or is_extended_resource(resource)
     )
 
 
 @lru_cache(maxsize=4096)
-def is_tracked(resource: str) -> bool:
+def is_tracked_resource(resource: str) -> bool:
     """Return whether the scheduler tracks this resource. Upstream: framework Resource.Add."""
-    return resource in (CPU, MEMORY, EPHEMERAL_STORAGE) or is_scalar(resource)
+    return resource in (CPU, MEMORY, EPHEMERAL_STORAGE) or is_scalar_resource(resource)
 
 
 def supported_at_pod_level(resource: str) -> bool:
@@ -160,7 +160,7 @@ def _take_maximum(total: dict[str, int], other: Amounts) -> None:
             total[name] = value
 
 
-def in_units(
+def to_scheduler_units(
     thousandths: Amounts, written: Callable[[str], Iterable[Quantity]] = lambda _: ()
 ) -> dict[str, int]:
     """Convert amounts from thousandths to the scheduler's units.
@@ -175,7 +175,7 @@ def in_units(
     units = {
         name: value if name == CPU else -(-value // 1000)
         for name, value in thousandths.items()
-        if is_tracked(name)
+        if is_tracked_resource(name)
     }
     for name, value in units.items():
         if not MIN_INT64 <= value <= MAX_INT64:
@@ -196,7 +196,7 @@ def resize_may_evict(pod: Pod, release: Release) -> bool:
     pending = pod.condition("PodResizePending")
     is_deferred = pending is not None and pending.reason == "Deferred"
     may_preempt = pod.spec.preemption_policy != "Never" and not pod.terminating
-    return is_deferred and may_preempt and release.enabled(RESIZE_PREEMPTION)
+    return is_deferred and may_preempt and release.enabled(RESIZE_PREEMPTION_GATE)
 
 
 class _ContainerWithStatus(Record):
@@ -501,7 +501,7 @@ def _count_requests(
         requests = pod_requests(pod, accounting, use_status=use_status)
         defaults = {name: value for name, value in defaults.items() if name not in requests}
     total = pod_requests(pod, accounting, use_status=use_status, default_requests=defaults)
-    return in_units(total, lambda name: _quantities_in_spec(pod, name))
+    return to_scheduler_units(total, lambda name: _quantities_in_spec(pod, name))
 
 
 def _count_requests_1_11(pod: Pod, *, with_init_containers: bool) -> Amounts:
@@ -516,7 +516,7 @@ def _count_requests_1_11(pod: Pod, *, with_init_containers: bool) -> Amounts:
         total = {**total}  # A copy, because the sum is cached.
         for container in pod.spec.init_containers:
             for name, quantity in container.resources.requests.items():
-                value = scheduler_amount(name, quantity) if is_tracked(name) else 0
+                value = scheduler_amount(name, quantity) if is_tracked_resource(name) else 0
                 if value > total.get(name, 0):
                     total[name] = value
     return total
@@ -531,7 +531,7 @@ def _sum_rounded(containers: tuple[tuple[tuple[str, Quantity], ...], ...]) -> Am
     total: dict[str, int] = {}
     for requests in containers:
         for name, quantity in requests:
-            if is_tracked(name):
+            if is_tracked_resource(name):
                 total[name] = total.get(name, 0) + scheduler_amount(name, quantity)
     return total
 

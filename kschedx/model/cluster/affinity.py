@@ -19,7 +19,7 @@ from kschedx.base.record import Record
 from kschedx.model.api.label_syntax import join_errors
 from kschedx.model.api.meta import LabelSelector
 from kschedx.model.api.pod import Affinity, PodAffinity, PodAffinityTerm
-from kschedx.model.api.selectors import NOTHING, Selector, SelectorError, parse
+from kschedx.model.api.selectors import NOTHING, Selector, SelectorError, parse_label_selector
 from kschedx.model.cluster.label_index import LabelIndex, required_label_of
 
 
@@ -31,8 +31,8 @@ class AffinityTerm:
     def __init__(self, term: PodAffinityTerm, own_namespace: str, weight: int = 0) -> None:
         """Parse the term. Raises SelectorError if one of its selectors is invalid."""
         self.topology_key = term.topology_key
-        self.selector: Selector = parse(term.label_selector)
-        self.namespace_selector: Selector = parse(term.namespace_selector)
+        self.selector: Selector = parse_label_selector(term.label_selector)
+        self.namespace_selector: Selector = parse_label_selector(term.namespace_selector)
         namespaces = frozenset(term.namespaces)
         # A term that says nothing about namespaces applies to its own pod's namespace.
         if not namespaces and term.namespace_selector is None:

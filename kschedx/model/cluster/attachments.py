@@ -35,7 +35,7 @@ ATTACHMENT_KINDS: Final = (PersistentVolumeClaim, PersistentVolume, CSIDriver, V
 """The kinds that `find_attachments` reads."""
 
 
-class Disk(Record):
+class SingleNodeVolume(Record):
     """A pod's volume that can be attached to only one node at a time."""
 
     volume: str
@@ -46,7 +46,7 @@ class Disk(Record):
     """The name of the CSI driver if it is unknown whether the driver attaches volumes; else ""."""
 
 
-def disks_of(pod: Pod, snapshot: Snapshot) -> Iterator[Disk]:
+def single_node_volumes_of(pod: Pod, snapshot: Snapshot) -> Iterator[SingleNodeVolume]:
     """Yield the pod's volumes that can be attached to only one node at a time.
 
     Yield nothing in the cluster that `check --no-cluster` makes up, because the node that each pod
@@ -65,7 +65,7 @@ def disks_of(pod: Pod, snapshot: Snapshot) -> Iterator[Disk]:
             snapshot.read(CSIDriver) and UNKNOWN_DRIVER not in volume.metadata.annotations
         )
         uncertain_driver = "" if driver_object or default_applies else driver
-        yield Disk(volume.name, claim, uncertain_driver)
+        yield SingleNodeVolume(volume.name, claim, uncertain_driver)
 
 
 def is_for_one_node(volume: PersistentVolume, snapshot: Snapshot) -> bool:
@@ -93,7 +93,7 @@ def holds_volumes(pod: Pod) -> bool:
     return bool(pod.spec.node_name) and (pod.terminating or not pod.terminal)
 
 
-class Attached(Record):
+class VolumeAttachmentState(Record):
     """The node that a volume is attached to, and the pods that use the volume."""
 
     node: str
@@ -140,7 +140,9 @@ class AttachedElsewhere(Record):
         return f"{text}, and only one node can use it at a time (Multi-Attach error)"
 
 
-def find_attachments(snapshot: Snapshot, pods: Iterable[Pod]) -> Mapping[str, Attached]:
+def find_attachments(
+    snapshot: Snapshot, pods: Iterable[Pod]
+) -> Mapping[str, VolumeAttachmentState]:
     """Return the node and the users of each attached volume, by PersistentVolume name.
 
     Only the volumes of these pods are considered. The run time is linear in the number of pods.
@@ -148,7 +150,7 @@ def find_attachments(snapshot: Snapshot, pods: Iterable[Pod]) -> Mapping[str, At
     users: dict[str, list[Pod]] = {}
     for pod in pods:
         if pod.spec.volumes and holds_volumes(pod):
-            for disk in disks_of(pod, snapshot):
+            for disk in single_node_volumes_of(pod, snapshot):
                 users.setdefault(disk.volume, []).append(pod)
     attached_volumes_and_nodes = {
         (attachment.spec.source.persistent_volume_name, attachment.spec.node_name)
@@ -168,24 +170,24 @@ def find_attachments(snapshot: Snapshot, pods: Iterable[Pod]) -> Mapping[str, At
             pod.key,
         )
 
-    attachments: dict[str, Attached] = {}
+    attachments: dict[str, VolumeAttachmentState] = {}
     for volume, volume_users in sorted(users.items()):
         holder = min(volume_users, key=lambda pod: attachment_rank(volume, pod))
         by_node: dict[str, dict[str, None]] = {}
         for pod in sorted(volume_users, key=lambda pod: pod.key):
             by_node.setdefault(pod.spec.node_name, {})[pod.key] = None
-        attachments[volume] = Attached(holder.spec.node_name, by_node)
+        attachments[volume] = VolumeAttachmentState(holder.spec.node_name, by_node)
     return attachments
 
 
 def attached_elsewhere(
-    pod: Pod, snapshot: Snapshot, attachments: Mapping[str, Attached]
+    pod: Pod, snapshot: Snapshot, attachments: Mapping[str, VolumeAttachmentState]
 ) -> Iterator[AttachedElsewhere]:
     """Yield the volumes that keep the pod from starting because they are attached elsewhere.
 
     `attachments` has the form that `find_attachments` returns.
     """
-    for disk in disks_of(pod, snapshot):
+    for disk in single_node_volumes_of(pod, snapshot):
         attached = attachments.get(disk.volume)
         if attached is not None and attached.node != pod.spec.node_name:
             users = attached.users.get(attached.node, {})
@@ -203,7 +205,7 @@ def unattachable_nodes(
     The result maps the name of each such node to the first volume that is in the way.
     """
     snapshot = cluster.snapshot
-    if next(disks_of(pod, snapshot), None) is None:
+    if next(single_node_volumes_of(pod, snapshot), None) is None:
         return {}
     # Only pods in the same namespace can use the pod's claims.
     other_pods = (

@@ -16,7 +16,7 @@ from kschedx.base.record import Record
 from kschedx.model.api.numbers import scaled_value
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
-from kschedx.model.api.selectors import Selector, SelectorError, parse
+from kschedx.model.api.selectors import Selector, SelectorError, parse_label_selector
 from kschedx.model.cluster.label_index import LabelIndex, RequiredLabel, required_label_of
 from kschedx.model.snapshot.snapshot import Snapshot, in_namespace
 
@@ -24,7 +24,7 @@ ParsedBudget = tuple[str, PodDisruptionBudget, Selector]
 """A PodDisruptionBudget as ("namespace/name", the object, its parsed selector)."""
 
 
-def by_namespace(
+def index_budgets_by_namespace(
     budgets: Mapping[str, PodDisruptionBudget],
 ) -> LazyDict[str, LabelIndex[ParsedBudget] | None]:
     """Index the budgets of each namespace by label, on first use.
@@ -37,7 +37,7 @@ def by_namespace(
         entries: list[tuple[ParsedBudget, RequiredLabel | None]] = []
         for key, budget in in_namespace(PodDisruptionBudget, budgets, namespace).items():
             with suppress(SelectorError):
-                selector = parse(budget.spec.selector)
+                selector = parse_label_selector(budget.spec.selector)
                 entries.append(((key, budget, selector), required_label_of(selector)))
         return LabelIndex(entries) if entries else None
 
@@ -52,21 +52,21 @@ class BudgetIndex:
     """
 
     def __init__(self, budgets: Mapping[str, PodDisruptionBudget]) -> None:
-        self._selectors = by_namespace(budgets)
+        self._selectors = index_budgets_by_namespace(budgets)
         self._cache: dict[tuple[str, ...], list[str]] = {}
 
-    def covered(self, pods: Iterable[Pod]) -> dict[str, list[str]]:
+    def pods_by_budget(self, pods: Iterable[Pod]) -> dict[str, list[str]]:
         """Return the keys of the pods that each budget covers, by the budget's key.
 
         Budgets that cover none of the `pods` are left out.
         """
         pods_by_budget: dict[str, list[str]] = {}
         for pod in pods:
-            for budget_key in self.of(pod):
+            for budget_key in self.covering(pod):
                 pods_by_budget.setdefault(budget_key, []).append(pod.key)
         return pods_by_budget
 
-    def of(self, pod: Pod) -> list[str]:
+    def covering(self, pod: Pod) -> list[str]:
         """Return the keys ("namespace/name") of the budgets that cover the pod."""
         namespace = pod.metadata.namespace
         labels = pod.metadata.labels
@@ -82,7 +82,7 @@ class BudgetIndex:
         return budget_keys
 
 
-class Health(Record):
+class BudgetHealth(Record):
     """The pod counts in the status of a PodDisruptionBudget."""
 
     healthy: int
@@ -97,21 +97,21 @@ class Health(Record):
         return max(self.healthy - self.desired, 0) if self.expected > 0 else 0
 
 
-def budget_health(spec: PodDisruptionBudgetSpec, healthy: int, expected: int) -> Health:
+def budget_health(spec: PodDisruptionBudgetSpec, healthy: int, expected: int) -> BudgetHealth:
     """Compute a budget's status from its spec and its pod counts.
 
     Percentages are rounded up. A budget without minAvailable or maxUnavailable allows no eviction.
     """
     if spec.max_unavailable is not None:
         unavailable = scaled_value(spec.max_unavailable, expected, default=0, round_up=True)
-        return Health(healthy, max(expected - unavailable, 0), expected)
+        return BudgetHealth(healthy, max(expected - unavailable, 0), expected)
     if spec.min_available is not None:
         desired = scaled_value(spec.min_available, expected, default=0, round_up=True)
-        return Health(healthy, desired, expected)
-    return Health(healthy, 0, 0)
+        return BudgetHealth(healthy, desired, expected)
+    return BudgetHealth(healthy, 0, 0)
 
 
-def never_allows(spec: PodDisruptionBudgetSpec, pods: int) -> bool:
+def never_allows_eviction(spec: PodDisruptionBudgetSpec, pods: int) -> bool:
     """Return whether a budget over this many `pods` allows no eviction even if all are healthy."""
     return budget_health(spec, pods, pods).allowed == 0
 
@@ -125,7 +125,7 @@ def format_budget_limit(spec: PodDisruptionBudgetSpec) -> str:
     return "no minAvailable or maxUnavailable"
 
 
-def written_budgets(before: Snapshot, now: Snapshot) -> Iterator[PodDisruptionBudget]:
+def new_or_changed_budgets(before: Snapshot, now: Snapshot) -> Iterator[PodDisruptionBudget]:
     """Yield the budgets in `now` that are not in `before`, or had a different spec there.
 
     A different status does not count, because a simulation updates the status by itself.

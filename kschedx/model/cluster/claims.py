@@ -1,7 +1,7 @@
 """PersistentVolumeClaims, their StorageClasses, and the volumes that they can bind to.
 
 A pod can stay Pending because its claim finds no volume, or only a volume that its nodes cannot
-reach. The first functions find a pod's claims and their volumes. `MatchFinder` then repeats the
+reach. The first functions find a pod's claims and their volumes. `VolumeMatcher` then repeats the
 search of Kubernetes for an existing PersistentVolume that an unbound claim could get.
 
 Upstream: component-helpers storage/ephemeral/ephemeral.go, storage/volume/{helpers,pv_helpers}.go
@@ -19,9 +19,15 @@ from kschedx.base.record import Record, replace
 from kschedx.model.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.model.api.pod import Pod, PodSpec, Volume
 from kschedx.model.api.quantity import STORAGE, Quantity, to_nano, to_whole_units
-from kschedx.model.api.selectors import IN, NodeSelectorTerm, NodeTerm, SelectorError, parse
+from kschedx.model.api.selectors import (
+    IN,
+    NodeSelectorTerm,
+    NodeTerm,
+    SelectorError,
+    parse_label_selector,
+)
 from kschedx.model.api.storage import (
-    BETA_CLASS,
+    BETA_CLASS_ANNOTATION,
     SELECTED_NODE,
     ObjectReference,
     PersistentVolume,
@@ -40,7 +46,7 @@ BINDING_ANNOTATIONS: Final = (
     "volume.kubernetes.io/storage-provisioner",
     "volume.beta.kubernetes.io/storage-provisioner",
     SELECTED_NODE,
-    BETA_CLASS,
+    BETA_CLASS_ANNOTATION,
 )
 """The annotations of a claim that record its binding and provisioning, or override its class."""
 
@@ -108,12 +114,14 @@ def is_claim_made_for(claim: Object, pod: Pod) -> bool:
 def storage_class_name(claim: PersistentVolumeClaim) -> str:
     """Return the name of the claim's StorageClass, or "" if it has none."""
     # The old beta annotation still takes precedence over the field.
-    return claim.metadata.annotations.get(BETA_CLASS, claim.spec.storage_class_name or "")
+    return claim.metadata.annotations.get(
+        BETA_CLASS_ANNOTATION, claim.spec.storage_class_name or ""
+    )
 
 
 def volume_class(volume: PersistentVolume) -> str:
     """Return the name of the volume's StorageClass, or "" if it has none."""
-    return volume.metadata.annotations.get(BETA_CLASS, volume.spec.storage_class_name)
+    return volume.metadata.annotations.get(BETA_CLASS_ANNOTATION, volume.spec.storage_class_name)
 
 
 def storage_nano(amounts: Mapping[str, Quantity]) -> int:
@@ -172,7 +180,7 @@ def _required_label(terms: tuple[NodeTerm, ...] | None) -> RequiredLabel | None:
     return narrowest((rule.key, rule.values) for rule in terms[0].labels if rule.operator == IN)
 
 
-class Matches(Record):
+class MatchingVolumes(Record):
     """The volumes that a claim could bind to, before node affinity is considered."""
 
     reserved: tuple[StaticVolume, ...]
@@ -214,7 +222,7 @@ def _is_reserved_for(volume: PersistentVolume, claim: PersistentVolumeClaim) -> 
     )
 
 
-class MatchFinder:
+class VolumeMatcher:
     """Finds the PersistentVolumes that a pod's claims could bind to, by StorageClass."""
 
     def __init__(self, volumes: Iterable[PersistentVolume], minor: int) -> None:
@@ -225,7 +233,7 @@ class MatchFinder:
         for volume in volumes:
             self._by_class[volume_class(volume)].append(volume)
 
-    def matches(self, claim: PersistentVolumeClaim) -> Matches:
+    def matches(self, claim: PersistentVolumeClaim) -> MatchingVolumes:
         """Return the volumes that the claim could bind to.
 
         Raises SelectorError for a claim whose selector cannot be parsed.
@@ -233,7 +241,11 @@ class MatchFinder:
         wanted_class = storage_class_name(claim)
         volumes_of_class = self._by_class.get(wanted_class, [])
         try:
-            selector = parse(claim.spec.selector) if claim.spec.selector is not None else None
+            selector = (
+                parse_label_selector(claim.spec.selector)
+                if claim.spec.selector is not None
+                else None
+            )
         except SelectorError as error:
             raise SelectorError(
                 "error creating internal label selector for claim: "
@@ -254,7 +266,7 @@ class MatchFinder:
                 free.append(volume)
         reserved.sort(key=lambda volume: volume.name)
         free.sort(key=lambda volume: (storage_nano(volume.spec.capacity), volume.name))
-        return Matches(
+        return MatchingVolumes(
             tuple(_to_static_volume(volume) for volume in reserved),
             LabelIndex(
                 (volume, _required_label(volume.terms)) for volume in map(_to_static_volume, free)
@@ -312,7 +324,7 @@ def bound_to_each_other(
     )
 
 
-def is_own_claim(claim: str, pod: Pod) -> bool:
+def is_claim_named_after(claim: str, pod: Pod) -> bool:
     """Return whether a claim is named after the pod, as "shop/data-web-0" is for pod web-0.
 
     A StatefulSet names the claims from its volumeClaimTemplates in this way.

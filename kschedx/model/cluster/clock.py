@@ -114,11 +114,11 @@ class Timing(Record):
         )
 
     @property
-    def assumed_start(self) -> str:
+    def start_time_caveat(self) -> str:
         """The caveat to print after a predicted time, since an app's real start time is unknown."""
         return f"(assuming that a pod starts in {float(self.start_seconds):.12g}s)"
 
-    def stop(self, pod: Pod) -> Seconds:
+    def seconds_to_stop(self, pod: Pod) -> Seconds:
         """Return the seconds from deleting the pod until its containers stop."""
         if self.stop_seconds is not None:
             return self.stop_seconds
@@ -164,7 +164,7 @@ class Calendar(Record):
         except OverflowError:  # A grace period can be as long as 292 billion years.
             return _MAX_TIMESTAMP
 
-    def seconds(self, timestamp: str | None) -> int | None:
+    def seconds_from_start(self, timestamp: str | None) -> int | None:
         """Convert a timestamp to seconds since the start of the simulation.
 
         The result is negative for an earlier time, and None for an invalid timestamp.
@@ -183,13 +183,13 @@ def age_of(timestamp: str | None, calendar: Calendar) -> int | None:
     Return None if the timestamp is missing or invalid. Also return None if it is later than a start
     that is only an estimate, because that proves the estimate wrong.
     """
-    seconds = calendar.seconds(timestamp or None)
+    seconds = calendar.seconds_from_start(timestamp or None)
     if seconds is None or (seconds > 0 and not calendar.known):
         return None
     return max(0, -seconds)
 
 
-def latest_time(snapshot: Snapshot) -> Calendar:
+def calendar_at_latest_time(snapshot: Snapshot) -> Calendar:
     """Return a Calendar that starts at the time when the snapshot was taken.
 
     If that time is unknown, use the newest timestamp of any pod, event, Lease or node heartbeat.
@@ -202,7 +202,7 @@ def latest_time(snapshot: Snapshot) -> Calendar:
         for node in snapshot.all(Node).values()
         for condition in node.status.conditions
     )
-    event_times = (event.seen_at for event in snapshot.all(Event).values())
+    event_times = (event.last_seen_at for event in snapshot.all(Event).values())
     renewals = (lease.spec.renew_time for lease in snapshot.all(Lease).values())
     times = (_latest_pod_timestamp(snapshot.all(Pod)), *heartbeats, *event_times, *renewals)
     latest = max(filter(None, times), default=_FALLBACK_START)
@@ -210,7 +210,7 @@ def latest_time(snapshot: Snapshot) -> Calendar:
 
 
 @lru_cache(maxsize=65536)
-def start_seconds(timestamp: str | None) -> float:
+def start_time_in_seconds(timestamp: str | None) -> float:
     """Convert a pod's start time to seconds since 1970, for ordering pods.
 
     A missing or invalid time gives infinity, so a pod that has not started counts as the latest.
@@ -225,8 +225,8 @@ def start_seconds(timestamp: str | None) -> float:
 
 def seconds_between(earlier: str | None, later: str | None) -> float:
     """Return the seconds from one timestamp to another. It is NaN if one of them is unknown."""
-    start = start_seconds(earlier or None)
-    end = start_seconds(later or None)
+    start = start_time_in_seconds(earlier or None)
+    end = start_time_in_seconds(later or None)
     return math.nan if math.inf in (start, end) else end - start
 
 

@@ -17,7 +17,7 @@ from typing import Final, Self
 
 from kschedx.base.record import Record, replace
 from kschedx.base.similar import likely_intended_name
-from kschedx.model.api.cluster_autoscaler import DAEMON_POD
+from kschedx.model.api.cluster_autoscaler import DAEMON_POD_ANNOTATION
 from kschedx.model.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.model.api.node import NO_EXECUTE, NO_SCHEDULE, TAINT_PREFIX, Node
 from kschedx.model.api.pod import Affinity, NodeAffinity, Pod, PodStatus, Toleration
@@ -70,7 +70,7 @@ def all_tolerations(daemon_set: Workload) -> tuple[Toleration, ...]:
     return (*spec.tolerations, *added_tolerations(host_network=spec.host_network))
 
 
-class DaemonNodes(Record):
+class DaemonNodeFilter(Record):
     """A test for which nodes should run a DaemonSet's pod.
 
     It checks the node name, node selector, node affinity and taints. It does not check resources,
@@ -88,7 +88,7 @@ class DaemonNodes(Record):
         required = RequiredNodeAffinity.of(Pod(spec=spec))
         return cls(spec.node_name, required, all_tolerations(daemon_set))
 
-    def include(self, node: NodeView) -> bool:
+    def includes(self, node: NodeView) -> bool:
         """Return whether the node should run the pod. Upstream: NodeShouldRunDaemonPod."""
         if self.name not in ("", node.name):
             return False
@@ -100,9 +100,9 @@ class DaemonNodes(Record):
         return cluster.grouped(_is_included, self).get(True, frozenset())
 
 
-def _is_included(daemon_nodes: DaemonNodes, node: NodeView) -> tuple[bool]:
+def _is_included(daemon_nodes: DaemonNodeFilter, node: NodeView) -> tuple[bool]:
     """Return a node's groups for `ClusterView.grouped`: the single group True or False."""
-    return (daemon_nodes.include(node),)
+    return (daemon_nodes.includes(node),)
 
 
 def why_excluded(daemon_set: Workload, node: NodeView) -> tuple[str, str] | None:
@@ -111,7 +111,7 @@ def why_excluded(daemon_set: Workload, node: NodeView) -> tuple[str, str] | None
     The reason continues a sentence about the DaemonSet: "does not tolerate the taint x of n1". The
     remedy is a sentence without its full stop.
     """
-    if DaemonNodes.of(daemon_set).include(node):
+    if DaemonNodeFilter.of(daemon_set).includes(node):
         return None
     name = object_name(daemon_set)
     spec = daemon_set.template.spec
@@ -151,7 +151,7 @@ def nearest_node(daemon_set: Workload, cluster: ClusterView) -> tuple[str, str] 
     """
     nodes = cluster.nodes.values()
     node_selector = daemon_set.template.spec.node_selector
-    if not nodes or any(map(DaemonNodes.of(daemon_set).include, nodes)):
+    if not nodes or any(map(DaemonNodeFilter.of(daemon_set).includes, nodes)):
         return None
 
     def mismatched_keys(node: NodeView) -> list[str]:
@@ -168,7 +168,7 @@ def nearest_node(daemon_set: Workload, cluster: ClusterView) -> tuple[str, str] 
     return nearest.name, failed_keys[0] if failed_keys else ""
 
 
-def misspelled_selector(item: Object, cluster: ClusterView) -> str:
+def describe_misspelled_selector(item: Object, cluster: ClusterView) -> str:
     """Describe a typo in a nodeSelector that keeps a DaemonSet off all nodes.
 
     An example is "it selects disk=sdd, and n1 has the value ssd". Return "" if there is no such
@@ -219,7 +219,7 @@ def target_node_of(pod: Pod) -> str:
     return ""
 
 
-def first_pods(node: Node, like: NodeView, cluster: ClusterView) -> Iterator[Pod]:
+def initial_pods_of_node(node: Node, like: NodeView, cluster: ClusterView) -> Iterator[Pod]:
     """Yield the pods that a new node starts with: its DaemonSet pods and static pods.
 
     The static pods are copied from the existing node `like`. DaemonSet pods and static pods reach a
@@ -229,7 +229,7 @@ def first_pods(node: Node, like: NodeView, cluster: ClusterView) -> Iterator[Pod
     daemon_sets = cluster.snapshot.all(DaemonSet)
     admission = Admission(cluster.snapshot, Release())
     for key, daemon_set in daemon_sets.items():
-        if not DaemonNodes.of(daemon_set).include(node_view):
+        if not DaemonNodeFilter.of(daemon_set).includes(node_view):
             continue
         sibling = next(
             (other.pod for other in like.pods if _daemon_set_key(other.pod) == key), None
@@ -291,9 +291,9 @@ def static_pods(node: Node, like: NodeView) -> Iterator[Pod]:
             name = f"{pod.name.removesuffix(f'-{like.name}')}-{node.name}"
             metadata = replace(pod.metadata, name=name, owner_references=(new_owner,))
             yield replace(pod, metadata=metadata)
-        elif view.pod.metadata.annotations.get(DAEMON_POD) == "true" and not _daemon_set_key(
-            view.pod
-        ):
+        elif view.pod.metadata.annotations.get(
+            DAEMON_POD_ANNOTATION
+        ) == "true" and not _daemon_set_key(view.pod):
             pod = view.pod.as_replacement()
             name = f"{pod.name}-{node.name}"
             yield replace(pod, metadata=replace(pod.metadata, name=name, owner_references=()))

@@ -12,11 +12,11 @@ from kschedx.base.published import Hidden
 from kschedx.base.record import Record
 from kschedx.base.words import inflect, noun_and_names
 from kschedx.model.api.node import Node
-from kschedx.model.api.pod import MIRROR, Pod
+from kschedx.model.api.pod import MIRROR_POD_ANNOTATION, Pod
 from kschedx.model.cluster.ownership import is_one_per_node, workload_kind
 from kschedx.model.cluster.placement import ZONE
 from kschedx.model.cluster.pod_workload import top_workload
-from kschedx.model.cluster.workload_progress import active_pods, on_dead_nodes
+from kschedx.model.cluster.workload_progress import active_pods, pods_on_dead_nodes
 from kschedx.model.ecosystem.taints import LEAVING
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -64,7 +64,7 @@ class DeadNodes(Record):
             return None
         # Sort daemon pods and static pods last.
         stranded_pods = sorted(
-            on_dead_nodes(pods, snapshot), key=lambda pod: (_is_daemon_or_static(pod), pod.key)
+            pods_on_dead_nodes(pods, snapshot), key=lambda pod: (_is_daemon_or_static(pod), pod.key)
         )
         started_pods = [pod for pod in active_pods(stranded_pods) if not pod.pending]
         deleted_pods = [
@@ -103,9 +103,9 @@ class DeadNodes(Record):
 
 def _is_daemon_or_static(pod: Pod) -> bool:
     """Return whether this is a DaemonSet's pod or a static pod. Neither moves to another node."""
-    return is_one_per_node(pod) or MIRROR in pod.metadata.annotations
+    return is_one_per_node(pod) or MIRROR_POD_ANNOTATION in pod.metadata.annotations
 
 
-def silence_of(nodes: Sequence[str]) -> str:
+def describe_unresponsive_nodes(nodes: Sequence[str]) -> str:
     """Return a clause such as "node a1 does not respond"."""
     return f"{noun_and_names('node', nodes)} {inflect(len(nodes), 'does', 'do')} not respond"

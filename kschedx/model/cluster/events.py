@@ -1,11 +1,12 @@
 """Reads the Events of pods and other objects, and quotes their messages for the user.
 
-An event such as FailedMount often names the reason why a pod does not start. `Reported` wraps such
-a message: it finds the known error phrases in the text, and shortens the text to a readable quote.
+An event such as FailedMount often names the reason why a pod does not start. `ReportedMessage`
+wraps such a message: it finds the known error phrases in the text, and shortens the text to a
+readable quote.
 
 A missing event proves little: events expire after an hour, are rate-limited, and may not have been
-fetched. Base decisions on `Reported.reason` and `Reported.meaning`, because a snapshot that was
-saved to a file keeps only the known phrases of a message.
+fetched. Base decisions on `ReportedMessage.reason` and `ReportedMessage.meaning`, because a
+snapshot that was saved to a file keeps only the known phrases of a message.
 """
 
 import re
@@ -16,7 +17,7 @@ from kschedx.base.caching import cached_for_last
 from kschedx.base.credentials import without_credentials
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, replace
-from kschedx.model.api.cluster_autoscaler import STATUS_MAP
+from kschedx.model.api.cluster_autoscaler import STATUS_CONFIG_MAP
 from kschedx.model.api.event import Event
 from kschedx.model.api.meta import Condition, Object
 from kschedx.model.cluster.clock import Calendar, age_of, format_roughly
@@ -66,7 +67,7 @@ _CLAUSE: Final = lazy_compile(r"[^\s:;,.].*?(?=[:;,.] | : |$)")
 """Matches one clause of a message, up to the next punctuation that a space follows."""
 
 
-class Reported(Record):
+class ReportedMessage(Record):
     """An event, or the reason and message in the status of a pod or container."""
 
     reason: str
@@ -99,9 +100,9 @@ class Reported(Record):
         return replace(
             cls.of(event.reason, event.message, Origin.of(event, "message")),
             component=event.component,
-            times=event.times,
-            seen_at=event.seen_at,
-            first_seen_at=event.metadata.creation_timestamp or event.seen_at,
+            times=event.occurrences,
+            seen_at=event.last_seen_at,
+            first_seen_at=event.metadata.creation_timestamp or event.last_seen_at,
             warning=event.type == "Warning",
         )
 
@@ -137,14 +138,14 @@ class Reported(Record):
         return self.text != without_credentials(only_phrases(self.text))
 
     @property
-    def with_words(self) -> str:
+    def quote_suffix(self) -> str:
         """The end of a sentence that quotes the message, such as `: "..."`, or nothing."""
         if not self.quote:
             return ""
         return f': "{self.quote}"' if self.is_verbatim else f', with the words "{self.quote}"'
 
     @property
-    def is_whole(self) -> bool:
+    def is_fully_quoted(self) -> bool:
         """Whether `quote` shows the whole message, so that the user need not look up the event."""
         return self.is_verbatim and len(self._cleaned_text) <= _MAX_QUOTE
 
@@ -229,7 +230,7 @@ class Reported(Record):
 
     def summary(self, calendar: Calendar) -> Statement:
         """Return words such as `FailedMount 5 times, last 20s ago: "..."`, with their source."""
-        return Statement(f"{self.occurrences(calendar)}{self.with_words}", self.source)
+        return Statement(f"{self.occurrences(calendar)}{self.quote_suffix}", self.source)
 
     def statement(self, who: str, calendar: Calendar) -> Statement:
         """Return `summary` as a full sentence, whose subject `who` is the reporting component."""
@@ -240,7 +241,7 @@ class Reported(Record):
         else:
             verb = "reports"
         return Statement(
-            f"{who} {verb} {self.occurrences(calendar)}{self.with_words}.", self.source
+            f"{who} {verb} {self.occurrences(calendar)}{self.quote_suffix}.", self.source
         )
 
 
@@ -268,7 +269,7 @@ def _without_go_values(text: str) -> str:
 
 def events_of(
     snapshot: Snapshot, item: Object, *reasons: str, with_earlier: bool = False
-) -> tuple[Reported, ...]:
+) -> tuple[ReportedMessage, ...]:
     """Return the events of an object, newest first, optionally only those with these reasons.
 
     Events from before the object's creation are about an earlier object of the same name. They are
@@ -278,53 +279,57 @@ def events_of(
         (item.kind_name, item.namespace, item.name), ()
     )
     return tuple(
-        Reported.of_event(event)
+        ReportedMessage.of_event(event)
         for event in events
         if (not reasons or event.reason in reasons)
         if with_earlier or not predates(event, item, snapshot)
     )
 
 
-def group_failures(snapshot: Snapshot) -> list[Reported]:
+def node_group_failures(snapshot: Snapshot) -> list[ReportedMessage]:
     """Return the failures of node groups that Cluster Autoscaler reports, the newest first.
 
     It reports them as Warning events on its status ConfigMap.
     """
-    failures: list[Reported] = []
+    failures: list[ReportedMessage] = []
     for (_, _, name), events in _group_by_object(snapshot.all(Event)).items():
-        if name == STATUS_MAP:
-            failures += [Reported.of_event(event) for event in events if event.type == "Warning"]
+        if name == STATUS_CONFIG_MAP:
+            failures += [
+                ReportedMessage.of_event(event) for event in events if event.type == "Warning"
+            ]
     return failures
 
 
-def later_group_failures(trigger: Reported, snapshot: Snapshot) -> Iterator[Reported]:
+def later_node_group_failures(
+    trigger: ReportedMessage, snapshot: Snapshot
+) -> Iterator[ReportedMessage]:
     """Yield the later failures of the node groups that a pod's TriggeredScaleUp event names."""
     groups = set(_GROWING_GROUP.findall(trigger.text))
     if not groups:
         return
-    for failure in group_failures(snapshot):
-        if failure.seen_at > trigger.seen_at and names_any(failure, groups):
+    for failure in node_group_failures(snapshot):
+        if failure.seen_at > trigger.seen_at and names_any_group(failure, groups):
             yield failure
 
 
-def names_any(failure: Reported, groups: set[str]) -> bool:
+def names_any_group(failure: ReportedMessage, groups: set[str]) -> bool:
     """Return whether a failure of Cluster Autoscaler names one of these node groups."""
     return not groups.isdisjoint(re.split(r"[\s,]|: ", failure.text))
 
 
-def is_echo(report: Reported) -> bool:
+def repeats_container_status(report: ReportedMessage) -> bool:
     """Return whether a kubelet's message only repeats the reason in a container's status."""
     return _REDUNDANT_MESSAGE.fullmatch(report.text) is not None
 
 
-def is_refuted(report: Reported, item: Object, snapshot: Snapshot) -> bool:
+def is_refuted(report: ReportedMessage, item: Object, snapshot: Snapshot) -> bool:
     """Return whether a report about `item` calls a ConfigMap missing, although it exists."""
     phrase = report.phrase(Meaning.MISSING_CONFIG_MAP)
     names = phrase.names if phrase else ()
     return any(f"{item.namespace}/{name}" in snapshot.other_config_maps for name in names)
 
 
-def latest_event(snapshot: Snapshot, item: Object, *reasons: str) -> Reported | None:
+def latest_event(snapshot: Snapshot, item: Object, *reasons: str) -> ReportedMessage | None:
     """Return the newest event of an object, or None. With `reasons`, only those reasons count."""
     return next(iter(events_of(snapshot, item, *reasons)), None)
 
@@ -334,7 +339,7 @@ def _group_by_object(events: Mapping[str, Event]) -> dict[tuple[str, str, str], 
     """Group events by the (kind, namespace, name) of their object, the newest first."""
     groups: dict[tuple[str, str, str], list[Event]] = {}
     newest_first = sorted(
-        events.values(), key=lambda event: (event.seen_at, event.name), reverse=True
+        events.values(), key=lambda event: (event.last_seen_at, event.name), reverse=True
     )
     for event in newest_first:
         subject = event.involved_object

@@ -22,10 +22,10 @@ from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass, Runti
 from kschedx.model.api.storage import PersistentVolumeClaim, StorageClass
 from kschedx.model.api.validation import format_path
 from kschedx.model.cluster.required_objects import required_by_ready_pods
-from kschedx.model.cluster.start_obstacles import MEDIA, OS_LABEL, is_too_little_memory
+from kschedx.model.cluster.start_obstacles import EMPTY_DIR_MEDIA, OS_LABEL, is_too_little_memory
 from kschedx.model.cluster.storage_classes import class_in_place_of
 from kschedx.model.ecosystem.kubelet import likely_intended_memory
-from kschedx.model.snapshot.admission.requirements import RequiredObject, keys_in
+from kschedx.model.snapshot.admission.requirements import RequiredObject, data_keys_in
 from kschedx.model.snapshot.snapshot import Snapshot
 
 MAY_BE_REFUSED: Final = lazy_compile(
@@ -64,7 +64,7 @@ class NamingField(Record, dict=True):
         return None
 
     @property
-    def names_nothing(self) -> bool:
+    def is_dangling(self) -> bool:
         """Whether the field should name something, but its value matches nothing that is known."""
         return self._valid_values is not None and self.value not in self._valid_values
 
@@ -74,7 +74,7 @@ class NamingField(Record, dict=True):
         The path differs from `self.path` if the mistake is in a label's key. Return None if the
         value is valid, or if nothing suggests another value.
         """
-        if not self.names_nothing:
+        if not self.is_dangling:
             return None
         valid_values = self._valid_values or set()
         if not valid_values and self.path[-2] in _LABEL_MAPPINGS:
@@ -94,7 +94,7 @@ class NamingField(Record, dict=True):
         """For a label key that nothing has, look for a similar key that has the field's value."""
         kind: type[Object] = Node if self.path[-2] == "nodeSelector" else Pod
         keys_with_value: set[str] = set()
-        for item in self.all(kind):
+        for item in self.objects_of_kind(kind):
             keys_with_value.update(key for key, value in item.labels.items() if value == self.value)
         intended_key = _find_only_similar(self.path[-1], keys_with_value)
         if not intended_key:
@@ -121,14 +121,14 @@ class NamingField(Record, dict=True):
             value == name and re.search(pattern, format_path(path)) for path, value in leaves
         )
 
-    def beside(self, key: str, levels: int = 1) -> Any:
+    def nearby_field(self, key: str, levels: int = 1) -> Any:
         """Return the field `key` of the mapping that lies `levels` steps above the value.
 
         For `tolerations[0].value`, the key "key" gives `tolerations[0].key`.
         """
         return field_at(self.document, (*self.path[:-levels], key))
 
-    def all(self, kind: type[Object]) -> Iterable[Any]:
+    def objects_of_kind(self, kind: type[Object]) -> Iterable[Any]:
         """Return the objects of a kind that the document can refer to."""
         if kind in (Pod, PersistentVolumeClaim, ServiceAccount):
             return self.cluster.in_namespace(kind, self.namespace).values()
@@ -157,25 +157,25 @@ def _words_of(name: str) -> set[str]:
 
 
 def _node_label_keys(field: NamingField) -> Iterator[str]:
-    return (key for node in field.all(Node) for key in node.labels)
+    return (key for node in field.objects_of_kind(Node) for key in node.labels)
 
 
 def _node_label_values(field: NamingField, key: str) -> Iterator[str]:
-    return (node.labels[key] for node in field.all(Node) if key in node.labels)
+    return (node.labels[key] for node in field.objects_of_kind(Node) if key in node.labels)
 
 
 def _pod_label_values(field: NamingField) -> Iterator[str]:
     key = field.path[-1]
-    return (pod.labels[key] for pod in field.all(Pod) if key in pod.labels)
+    return (pod.labels[key] for pod in field.objects_of_kind(Pod) if key in pod.labels)
 
 
 def _taints(field: NamingField) -> Iterator[Any]:
-    return (taint for node in field.all(Node) for taint in node.spec.taints)
+    return (taint for node in field.objects_of_kind(Node) for taint in node.spec.taints)
 
 
 def _object_names(kind: type[Object], *built_in: str) -> Callable[[NamingField], Iterable[str]]:
     """Return a function that lists the names of a kind's objects, and the `built_in` names."""
-    return lambda field: (*built_in, *(item.name for item in field.all(kind)))
+    return lambda field: (*built_in, *(item.name for item in field.objects_of_kind(kind)))
 
 
 def _service_account_names(field: NamingField) -> Iterator[str]:
@@ -204,7 +204,7 @@ def _known_objects(field: NamingField) -> Iterator[RequiredObject]:
         read_keys = cluster.read_keys.get(address)
         if document or written or read_keys is not None:
             written_keys: Iterable[str] = written.keys if written else ()
-            keys = (*keys_in(document), *(read_keys or ()), *written_keys)
+            keys = (*data_keys_in(document), *(read_keys or ()), *written_keys)
             # The empty key stands for the object itself.
             candidates.update(RequiredObject(kind, name, key) for key in ("", *keys))
 
@@ -224,7 +224,7 @@ def _known_keys(field: NamingField) -> Iterator[str]:
     """Return the known keys of the ConfigMap or Secret from which the field selects a key."""
     # In a volume, the object's name is three steps above `items[0].key`.
     levels = 3 if "items" in field.path[-3:] else 1
-    name = field.beside("name", levels) or field.beside("secretName", levels)
+    name = field.nearby_field("name", levels) or field.nearby_field("secretName", levels)
     return (known.key for known in _known_objects(field) if known.name == name and known.key)
 
 
@@ -232,7 +232,7 @@ def _probe_ports(field: NamingField) -> Iterator[str]:
     """Return the valid values for a probe's port: any number, or the name of a container port."""
     if field.value.isdecimal():
         return iter([field.value])
-    container_ports = field.beside("ports", 3) or ()
+    container_ports = field.nearby_field("ports", 3) or ()
     return (port["name"] for port in container_ports if port.get("name"))
 
 
@@ -259,12 +259,14 @@ _VALID_VALUES_BY_PATH: Final[tuple[tuple[str, Callable[[NamingField], Iterable[s
     (rf"{_IN_NODE_AFFINITY}\.key$|\btopologyKey$", _node_label_keys),
     (
         rf"{_IN_NODE_AFFINITY}\.values\[",
-        lambda field: _node_label_values(field, field.beside("key", 2)),
+        lambda field: _node_label_values(field, field.nearby_field("key", 2)),
     ),
     (r"\btolerations\[\d+\]\.key$", lambda field: (taint.key for taint in _taints(field))),
     (
         r"\btolerations\[\d+\]\.value$",
-        lambda field: (taint.value for taint in _taints(field) if taint.key == field.beside("key")),
+        lambda field: (
+            taint.value for taint in _taints(field) if taint.key == field.nearby_field("key")
+        ),
     ),
     (r"podAffinity.*\.matchLabels\.|^spec\.selector\.(?!match)", _pod_label_values),
     (_SECRET_PATH, _known_object_names("Secret")),
@@ -283,7 +285,7 @@ _VALID_VALUES_BY_PATH: Final[tuple[tuple[str, Callable[[NamingField], Iterable[s
         ),
     ),
     (r"Probe\.(httpGet|tcpSocket)\.port$", _probe_ports),
-    (r"\bemptyDir\.medium$", lambda _: MEDIA),
+    (r"\bemptyDir\.medium$", lambda _: EMPTY_DIR_MEDIA),
     (r"\bos\.name$", lambda field: _node_label_values(field, OS_LABEL)),
     (r"\blimits\.memory$", _memory_limits),
     (r"\brequests\.memory$", _memory_requests),

@@ -9,15 +9,15 @@ from typing import Final
 
 from kschedx.base.record import Record
 from kschedx.base.words import format_count, inflect, join_few_names
-from kschedx.model.api.lease import NODE_LEASES, Lease
+from kschedx.model.api.lease import NODE_LEASE_NAMESPACE, Lease
 from kschedx.model.api.meta import Condition, Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import SUCCEEDED, ContainerStatus, Pod, Terminated
 from kschedx.model.api.quantity import MEMORY
 from kschedx.model.api.storage import VolumeAttachment
 from kschedx.model.cluster.clock import age_of, format_age, format_roughly
-from kschedx.model.cluster.events import Reported, latest_event
-from kschedx.model.cluster.pools import status_map
+from kschedx.model.cluster.events import ReportedMessage, latest_event
+from kschedx.model.cluster.pools import autoscaler_status_config_map
 from kschedx.model.cluster.statements import Origin, Statement
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.kubelet import IMAGE_ERRORS, SANDBOX_EVENTS
@@ -78,8 +78,8 @@ def fault_of(item: Object, cluster: ClusterView) -> Fault | None:
     if conditions := failing_conditions(item):
         condition = conditions[0]
         if isinstance(item, Node) and condition.type == "Ready":
-            report = Reported.of_condition(item, condition)
-            return Fault("is not Ready", f"is not Ready{report.with_words}", report.source)
+            report = ReportedMessage.of_condition(item, condition)
+            return Fault("is not Ready", f"is not Ready{report.quote_suffix}", report.source)
         return condition_fault(item, condition)
 
     status = getattr(item, "status", None)
@@ -104,10 +104,10 @@ def fault_of(item: Object, cluster: ClusterView) -> Fault | None:
 
 def condition_fault(item: Object, condition: Condition) -> Fault:
     """Word a condition of `item` as a Fault. The caller decides whether the condition is bad."""
-    report = Reported.of_condition(item, condition)
+    report = ReportedMessage.of_condition(item, condition)
     type_and_status = f"{condition.type}={condition.status}"
     reason = f" and {report.reason}" if report.reason not in ("", condition.type) else ""
-    detail = f"reports {type_and_status}{reason}{report.with_words}"
+    detail = f"reports {type_and_status}{reason}{report.quote_suffix}"
     return Fault(f"reports {report.reason or type_and_status}", detail, report.source)
 
 
@@ -126,7 +126,7 @@ def _attachment_fault(attachment: VolumeAttachment) -> Fault | None:
     for verb, error in errors.items():
         if error is not None:
             state = f"fails to {verb}"
-            quote = Reported.of("", error.message).with_words
+            quote = ReportedMessage.of("", error.message).quote_suffix
             detail = f"{state} its volume on {attachment.spec.node_name}{quote}"
             return Fault(state, detail, Origin.of(attachment, f"status.{verb}Error"))
     return None
@@ -144,7 +144,7 @@ def _pod_fault(pod: Pod, cluster: ClusterView) -> Fault | None:
         return None
     # This comes first, because the exit codes of such a pod's containers are older.
     if event := _find_sandbox_failure(pod, cluster.snapshot):
-        detail = f"has the Warning {event.occurrences(cluster.calendar)}{event.with_words}"
+        detail = f"has the Warning {event.occurrences(cluster.calendar)}{event.quote_suffix}"
         return Fault(LOST_SANDBOX, detail, event.source)
     for status in (*pod.status.init_container_statuses, *pod.status.container_statuses):
         if fault := _container_fault(pod, status, cluster):
@@ -157,12 +157,12 @@ def _pod_fault(pod: Pod, cluster: ClusterView) -> Fault | None:
         detail = "is not Ready, and its node does not report"
         return Fault("is not Ready", detail, Origin.of(pod, "status"))
     if probe := latest_event(cluster.snapshot, pod, "Unhealthy"):
-        warning = f"{probe.occurrences(cluster.calendar)}{probe.with_words}"
+        warning = f"{probe.occurrences(cluster.calendar)}{probe.quote_suffix}"
         return Fault("is not Ready", f"is not Ready, and has the Warning {warning}", probe.source)
     return Fault("is not Ready", "runs, but is not Ready", Origin.of(pod, "status"))
 
 
-def _find_sandbox_failure(pod: Pod, snapshot: Snapshot) -> Reported | None:
+def _find_sandbox_failure(pod: Pod, snapshot: Snapshot) -> ReportedMessage | None:
     """Return the sandbox error of a pod that ran before and cannot restart; otherwise None."""
     states = [status.state for status in pod.status.container_statuses]
     all_stopped = states and all(state.waiting or state.terminated for state in states)
@@ -202,7 +202,7 @@ def _container_fault(pod: Pod, status: ContainerStatus, cluster: ClusterView) ->
         return Fault(OUT_OF_MEMORY, detail, source, status.name)
     if last_exit is not None:
         last_time = f"last{ago} " if status.restart_count else ""
-        quote = Reported.of(last_exit.reason, last_exit.message).with_words
+        quote = ReportedMessage.of(last_exit.reason, last_exit.message).quote_suffix
         detail += f", {last_time}with exit code {last_exit.exit_code}{quote}"
     return Fault(state, detail, source, status.name)
 
@@ -243,12 +243,12 @@ def missing_machines(
     """
     snapshot = cluster.snapshot
     for lease in snapshot.all(Lease).values():
-        lacks_node = lease.namespace == NODE_LEASES and lease.name not in cluster.nodes
+        lacks_node = lease.namespace == NODE_LEASE_NAMESPACE and lease.name not in cluster.nodes
         if lacks_node and lease.spec.renew_time and not _lease_fault(lease, cluster):
             text = f"the kubelet of {lease.name} renews its Lease, but no such Node was read"
             yield lease.name, Statement(text, Origin.of(lease, "spec.renewTime"))
 
-    config_map = status_map(snapshot)
+    config_map = autoscaler_status_config_map(snapshot)
     status = read_status(config_map.data) if config_map else None
     if config_map is None or status is None:
         return

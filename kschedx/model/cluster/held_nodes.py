@@ -10,7 +10,7 @@ from typing import Self
 from kschedx.base.record import Record
 from kschedx.base.words import inflect, join_few_names, noun_and_names
 from kschedx.model.api.node import Node
-from kschedx.model.api.pod import MIRROR, Pod
+from kschedx.model.api.pod import MIRROR_POD_ANNOTATION, Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.cluster.budgets import BudgetIndex
 from kschedx.model.cluster.ownership import is_one_per_node
@@ -35,9 +35,9 @@ class HeldNode(Record):
         budgets: set[str] = set()
         for pod in pods:
             # The API server may evict a pod that is not Ready, whatever its budget allows.
-            if not (pod.ready and exhausted_budgets.of(pod)):
+            if not (pod.ready and exhausted_budgets.covering(pod)):
                 return None
-            budgets.update(exhausted_budgets.of(pod))
+            budgets.update(exhausted_budgets.covering(pod))
         return cls(name, tuple(sorted(pod.key for pod in pods)), tuple(sorted(budgets)))
 
     @property
@@ -78,5 +78,5 @@ def _is_exhausted(budget: PodDisruptionBudget) -> bool:
 
 def _needs_eviction(pod: Pod) -> bool:
     """Return whether a drain has yet to evict the pod. Drains skip daemon and static pods."""
-    is_skipped = is_one_per_node(pod) or MIRROR in pod.metadata.annotations
+    is_skipped = is_one_per_node(pod) or MIRROR_POD_ANNOTATION in pod.metadata.annotations
     return not (is_skipped or pod.terminating or pod.terminal)

@@ -34,7 +34,7 @@ class NodeIndex:
         self._free: dict[str, Mapping[str, int]] = {}
 
     @cached_property
-    def singly(self) -> Sequence[Sequence[NodeView]]:
+    def one_per_group(self) -> Sequence[Sequence[NodeView]]:
         """Every node in a group of its own, for a rule that cannot treat any two nodes alike."""
         return [(node,) for node in self._nodes]
 
@@ -91,11 +91,11 @@ class SharedIndexes:
         """Sorts node names into the order of a view's nodes."""
         self.grouping = lru_cache(_MAX_GROUPINGS)(_new_grouping)
         """Returns the one `Grouping` for a grouping function and its leading arguments."""
-        self.selections = new_places()
+        self.selections = new_slot_cache()
         """The last result of `ClusterView.select` for each namespace and selector."""
 
 
-def new_places() -> Callable[[Hashable], list[Any]]:
+def new_slot_cache() -> Callable[[Hashable], list[Any]]:
     """Return a cache of slots: a function that returns the same list whenever it gets a key.
 
     The list is empty at first. The caller stores a result in it, together with the pods that the

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 from kschedx.model.api.kueue import KueueSettings
 from kschedx.model.api.meta import Object
-from kschedx.model.api.validation import RECREATE_IT, InvalidField
+from kschedx.model.api.validation import RECREATE_ADVICE, InvalidField
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.ecosystem.kueue_integrations import integration_of, pod_shape
 from kschedx.model.snapshot.kueue_settings import kueue_settings
@@ -22,7 +22,7 @@ def refused_by_kueue(before: Object, after: Object, snapshot: Snapshot) -> Itera
     The caller must know that the workload is in a queue.
     """
     integration = integration_of(before.kind_name)
-    if not integration.keeps_pods:  # Kueue lets the pods of this kind change.
+    if not integration.has_fixed_pod_shape:  # Kueue lets the pods of this kind change.
         return
     if not (isinstance(before, Workload) and isinstance(after, Workload)):
         return
@@ -33,15 +33,17 @@ def refused_by_kueue(before: Object, after: Object, snapshot: Snapshot) -> Itera
         return
 
     reason = "is immutable while Kueue manages it"
-    if integration.keeps_size and _is_resized_while_running(before, after):
-        yield InvalidField("spec.replicas", f"{reason}, except to or from 0", RECREATE_IT)
+    if integration.has_fixed_size and _is_resized_while_running(before, after):
+        yield InvalidField("spec.replicas", f"{reason}, except to or from 0", RECREATE_ADVICE)
     templates = zip(before.template_paths, before.templates, after.templates, strict=False)
     for path, old_template, new_template in templates:
         old_shape = pod_shape(old_template.spec)
         new_shape = pod_shape(new_template.spec)
         for field in old_shape:
             if old_shape[field] != new_shape[field]:
-                yield InvalidField(".".join(("spec", *path, "spec", field)), reason, RECREATE_IT)
+                yield InvalidField(
+                    ".".join(("spec", *path, "spec", field)), reason, RECREATE_ADVICE
+                )
 
 
 def _is_resized_while_running(before: Workload, after: Workload) -> bool:

@@ -21,7 +21,7 @@ from kschedx.model.ecosystem.deploy_tools import (
     HELM,
     INSTANCE,
     RELEASE_NAMESPACE,
-    UNKNOWN,
+    UNKNOWN_TOOL,
     DeployTool,
     deploy_tool_of,
 )
@@ -44,7 +44,7 @@ class ManagedBy(Record):
     place: str
     """Where to change the object, such as "change the values of Helm release loki"."""
     on_patch: str
-    """The text that follows `place`, with its leading punctuation: what happens to a patch."""
+    """The text after `where_to_change`, with its leading punctuation: what happens to a patch."""
     reverts: bool = True
     """Whether a `kubectl patch` of the object may be reverted automatically, as Flux does."""
     is_helm: bool = False
@@ -84,13 +84,13 @@ def managed_by(item: Object, snapshot: Snapshot, *, only: str = "") -> ManagedBy
         return _EKS_ADD_ON
     options = ObjectOptions(snapshot, item, manifest=item)
     # An option on the object can tell the tool to ignore the object, or only to create it.
-    if tool is UNKNOWN or options.has(*tool.ignore, tool.create_only):
+    if tool is UNKNOWN_TOOL or options.has(*tool.ignore, tool.create_only):
         return None
     rule = DRIFT_RULES[tool.code]
     namespace, name = _find_application(item, tool)
     display_name = name if namespace in ("", item.namespace) else f"{namespace}/{name}"
     source = f"{rule.noun} {display_name}" if name else f"its {rule.noun}"
-    place = rule.place.format(source)
+    place = rule.where_to_change.format(source)
 
     # Some tools leave a field alone if their manifest does not set it.
     keeps_other_fields = rule.keeps_new_fields or (tool is FLUX and options.has(FLUX_MERGE))
@@ -145,7 +145,7 @@ def _undoes_patches(rule: DriftRule, namespace: str, name: str, snapshot: Snapsh
         for application in snapshot.all(OtherObject).values()
         if application.name == f"{rule.kind}/{name}" and namespace in ("", application.namespace)
     ]
-    return settings[0] if len(settings) == 1 else rule.by_default
+    return settings[0] if len(settings) == 1 else rule.undoes_by_default
 
 
 def _is_controller_down(rule: DriftRule, snapshot: Snapshot) -> bool:

@@ -23,7 +23,7 @@ from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.cluster.mutations.example import example_workload_of
 from kschedx.model.cluster.mutations.examples import examples_in, mutators_of
 from kschedx.model.cluster.mutations.mutation import containers_of
-from kschedx.model.cluster.named_objects import NO_SERVICE_ACCOUNT, names_in
+from kschedx.model.cluster.named_objects import NO_SERVICE_ACCOUNT, names_by_refusal_code
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
 
@@ -35,7 +35,7 @@ class MissingFact(NamedTuple):
     """The kind of the objects that would settle the question; empty if there is no such kind."""
 
 
-def unseen_pods(snapshot: Snapshot) -> str:
+def describe_unseen_pods(snapshot: Snapshot) -> str:
     """Return a clause if the nodes may have pods that were not read; else empty."""
     as_read = snapshot.as_read or snapshot
     if not as_read.read(Pod):
@@ -57,7 +57,7 @@ def missing_fact(pod: Pod, source: Object, snapshot: Snapshot) -> MissingFact | 
 
     `source` is the pod's workload, or the manifest of a bare pod.
     """
-    if clause := unseen_pods(snapshot):
+    if clause := describe_unseen_pods(snapshot):
         return MissingFact(clause)
 
     if unreadable_kinds := (snapshot.as_read or snapshot).unread:
@@ -124,7 +124,7 @@ def _kinds_affecting_admission(
     yield Namespace, "their labels may make Pod Security refuse its pods"
     if (name := pod.spec.runtime_class_name) and not snapshot.get(RuntimeClass, name):
         yield RuntimeClass, f"{name} may add an overhead or a nodeSelector"
-    account = names_in(pod.spec, source, snapshot)[NO_SERVICE_ACCOUNT]
+    account = names_by_refusal_code(pod.spec, source, snapshot)[NO_SERVICE_ACCOUNT]
     if account and not _has_account(account, source, snapshot):
         yield ServiceAccount, f"{account} may not exist"
     if any(name.endswith(VPA_WEBHOOK) for name, _ in mutators_of(pod, snapshot)):
@@ -137,4 +137,7 @@ def _has_account(name: str, source: Object, snapshot: Snapshot) -> bool:
         return True
     as_read = snapshot.as_read or snapshot
     stored = as_read.get(type(source), key_of(source))
-    return stored is not None and names_in(PodSpec(), stored, as_read)[NO_SERVICE_ACCOUNT] == name
+    return (
+        stored is not None
+        and names_by_refusal_code(PodSpec(), stored, as_read)[NO_SERVICE_ACCOUNT] == name
+    )

@@ -15,12 +15,12 @@ from kschedx.model.api.scheduling import PriorityClass, RuntimeClass
 from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.cluster.ownership import owner_of
 from kschedx.model.cluster.revisions import TEMPLATE_FACTS, TemplateFacts, previous_revision
-from kschedx.model.snapshot.admission.unread_fields import account_of
+from kschedx.model.snapshot.admission.unread_fields import service_account_of
 from kschedx.model.snapshot.kinds import BY_TYPE, WORKLOADS_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation
 
 NO_SERVICE_ACCOUNT: Final = "service-account-missing"
-NAMED: Final[Mapping[str, type[Object]]] = {
+KINDS_BY_REFUSAL_CODE: Final[Mapping[str, type[Object]]] = {
     "priority-class-missing": PriorityClass,
     "runtime-class-missing": RuntimeClass,
     NO_SERVICE_ACCOUNT: ServiceAccount,
@@ -28,18 +28,22 @@ NAMED: Final[Mapping[str, type[Object]]] = {
 """The kinds of objects that a pod names and that must exist, by the code of the refusal."""
 
 
-def names_in(spec: PodSpec, source: Object, snapshot: Snapshot) -> Mapping[str, str | None]:
-    """Return the names of a pod's three objects, by the refusal codes of `NAMED`.
+def names_by_refusal_code(
+    spec: PodSpec, source: Object, snapshot: Snapshot
+) -> Mapping[str, str | None]:
+    """Return the names of a pod's three objects, by the refusal codes of `KINDS_BY_REFUSAL_CODE`.
 
     `source` is the pod's workload, or the pod itself. The name of a class is "" if the pod names
     none. The name of the ServiceAccount is None if the input does not show it.
     """
-    account = account_of(source, snapshot) or _saved_account(source, snapshot)
+    account = service_account_of(source, snapshot) or _saved_account(source, snapshot)
     names = spec.priority_class_name, spec.runtime_class_name or "", account
-    return dict(zip(NAMED, names, strict=True))
+    return dict(zip(KINDS_BY_REFUSAL_CODE, names, strict=True))
 
 
-def exists(kind: type[Object], name: str, namespace: str, snapshot: Snapshot) -> bool | None:
+def named_object_exists(
+    kind: type[Object], name: str, namespace: str, snapshot: Snapshot
+) -> bool | None:
     """Return whether an object that a pod names exists; None if that is not known."""
     if snapshot.get(kind, BY_TYPE[kind].key(name, namespace)) is not None:
         return True

@@ -16,11 +16,11 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.overlay import Grouping
 from kschedx.base.record import replace
 from kschedx.model.api.node import TAINT_PREFIX, Node, Taint
-from kschedx.model.api.optional import DEVICE_CLASS, IMPLICIT_PREFIX, RESOURCE_SLICE
+from kschedx.model.api.optional import DEVICE_CLASS, DEVICE_CLASS_RESOURCE_PREFIX, RESOURCE_SLICE
 from kschedx.model.api.storage import CSINode
 from kschedx.model.cluster.placement import BETA_REGION, BETA_ZONE, REGION, ZONE
 from kschedx.model.ecosystem.storage_drivers import PER_NODE_SUFFIXES
-from kschedx.model.ecosystem.taints import STARTING, TEMPORARY
+from kschedx.model.ecosystem.taints import STARTUP_SUFFIXES, TEMPORARY
 from kschedx.model.snapshot.snapshot import Snapshot
 
 if TYPE_CHECKING:
@@ -42,7 +42,7 @@ def permanent_taints(node: Node) -> tuple[Taint, ...]:
     them.
     """
     taints = (taint for taint in node.spec.taints if not taint.key.startswith(TEMPORARY))
-    return tuple([taint for taint in taints if not taint.key.endswith(STARTING)])
+    return tuple([taint for taint in taints if not taint.key.endswith(STARTUP_SUFFIXES)])
 
 
 def is_per_node_label(key: str, node: Node, snapshot: Snapshot) -> bool:
@@ -108,7 +108,7 @@ def clone_node(node: Node, name: str, per_node: Collection[str] = ()) -> Node:
     )
 
 
-def with_lasting_fault(new: Node, like: Node, snapshot: Snapshot) -> Node:
+def with_network_fault(new: Node, like: Node, snapshot: Snapshot) -> Node:
     """Make `new`, a copy of the node `like`, not Ready if the network plugin is broken.
 
     If `like` lacks a network and no node is Ready, a new node would not become Ready either.
@@ -123,7 +123,9 @@ def with_lasting_fault(new: Node, like: Node, snapshot: Snapshot) -> Node:
     return replace(new, spec=replace(new.spec, taints=taints), status=status)
 
 
-def drivers_objects(name: str, like: str, snapshot: Snapshot) -> Iterator[CSINode | ResourceSlice]:
+def copy_driver_objects(
+    name: str, like: str, snapshot: Snapshot
+) -> Iterator[CSINode | ResourceSlice]:
     """Yield the CSINode and ResourceSlices for the new node `name`.
 
     They are copied from those of the node named `like`. That Node object may already be gone from
@@ -158,5 +160,5 @@ def resources_of_devices(node: str, snapshot: Snapshot) -> dict[str, int]:
     for device_class in snapshot.all(DEVICE_CLASS.if_loaded).values():
         if device_class.spec.extended_resource_name:
             resources[device_class.spec.extended_resource_name] = device_count
-        resources[IMPLICIT_PREFIX + device_class.name] = device_count
+        resources[DEVICE_CLASS_RESOURCE_PREFIX + device_class.name] = device_count
     return resources

@@ -96,7 +96,8 @@ def is_serverless(node: Node) -> bool:
     if any(key == known.VIRTUAL_TAINT for key, _ in taints):
         return True
     return any(
-        node.labels.get(key) == value or (key, value) in taints for key, value in known.NO_MACHINE
+        node.labels.get(key) == value or (key, value) in taints
+        for key, value in known.VIRTUAL_NODE_LABELS
     )
 
 

@@ -17,7 +17,7 @@ from kschedx.model.api.quantity import PODS, scheduler_amount
 from kschedx.model.api.selectors import Selector
 from kschedx.model.cluster.accounting import Amounts
 from kschedx.model.cluster.affinity import AffinityTerms
-from kschedx.model.cluster.clock import start_seconds
+from kschedx.model.cluster.clock import start_time_in_seconds
 from kschedx.model.cluster.host_ports import HostPort
 from kschedx.model.cluster.ownership import is_one_per_node
 from kschedx.model.cluster.pod_view import PodView
@@ -88,7 +88,7 @@ class NodeView:
         """
         cpu = memory = 0
         for pod in self.pods:
-            pod_cpu, pod_memory = pod.nonzero
+            pod_cpu, pod_memory = pod.scoring_requests
             cpu += pod_cpu
             memory += pod_memory
         return cpu, memory
@@ -114,7 +114,9 @@ class NodeView:
 
         They are cached because each simulated preemption compares the nodes by them.
         """
-        return sorted([start_seconds(pod.pod.status.start_time) for pod in self.least_important])
+        return sorted(
+            [start_time_in_seconds(pod.pod.status.start_time) for pod in self.least_important]
+        )
 
     @cached_property
     def host_ports(self) -> frozenset[HostPort]:
@@ -170,7 +172,7 @@ class NodeView:
         remaining = tuple(pod for pod in self.pods if pod.key not in removed_keys)
         return self._with_pods(remaining, (), removed)
 
-    def without_lower(self, priority: int) -> tuple[NodeView, tuple[PodView, ...]]:
+    def without_lower_priority(self, priority: int) -> tuple[NodeView, tuple[PodView, ...]]:
         """Return a view without the pods below this priority, and the pods that were removed.
 
         Preemption starts from this state. The result is cached, because every pending pod of this
@@ -226,7 +228,7 @@ class NodeView:
             cpu, memory = old_cache["nonzero_requested"]
             for sign, changed_pods in ((1, added), (-1, removed)):
                 for pod in changed_pods:
-                    cpu += sign * pod.nonzero[0]
-                    memory += sign * pod.nonzero[1]
+                    cpu += sign * pod.scoring_requests[0]
+                    memory += sign * pod.scoring_requests[1]
             new_cache["nonzero_requested"] = (cpu, memory)
         return view

@@ -1,20 +1,20 @@
 """Finds the custom resource from which an operator has created a pod or a workload.
 
 If an operator runs a database, a patch of its StatefulSet may be reverted. The fix has to go into
-the custom resource instead, such as a CloudNativePG Cluster. `Operated` identifies such a resource.
-What kschedx knows about each operator comes from the tables in `model/ecosystem`.
+the custom resource instead, such as a CloudNativePG Cluster. `OperatorResource` identifies such a
+resource. What kschedx knows about each operator comes from the tables in `model/ecosystem`.
 """
 
 from kschedx.base.record import Record
 from kschedx.model.api.meta import Object, OwnerReference
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.workloads.named_pod import copies_of_resources
+from kschedx.model.api.workloads.named_pod import init_containers_with_same_resources
 from kschedx.model.cluster.ownership import top_controller_of
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.ecosystem.operator_pods import POD_RULES
 from kschedx.model.ecosystem.operators import OWNER_KINDS
 from kschedx.model.ecosystem.owner_kind import OwnerKind
-from kschedx.model.ecosystem.pod_replacement import PARTS, REPLACEMENTS
+from kschedx.model.ecosystem.pod_replacement import PARENT_RESOURCES, REPLACEMENTS
 from kschedx.model.ecosystem.pod_rules import PodRules
 from kschedx.model.ecosystem.top_owners import SHORT_NAMES, TOPS_BY_LABEL
 from kschedx.model.snapshot.custom_resources import CustomResource
@@ -22,7 +22,7 @@ from kschedx.model.snapshot.kinds import BY_NAME, is_group_meant
 from kschedx.model.snapshot.snapshot import Snapshot
 
 
-class Operated(Record):
+class OperatorResource(Record):
     """A custom resource from which an operator creates other objects, such as a database's pods."""
 
     group: str
@@ -32,7 +32,7 @@ class Operated(Record):
     def __str__(self) -> str:
         return f"{self.kind} {self.name}"
 
-    def is_called(self, word: str) -> bool:
+    def has_kind_named(self, word: str) -> bool:
         """Return whether `word` names the resource's kind as kubectl would accept it.
 
         The word can be the singular, the plural or a short name. It may end with the API group, as
@@ -41,12 +41,12 @@ class Operated(Record):
         name, _, group = word.lower().partition(".")
         kind = self.kind.lower().partition(".")[0]
         possible_plurals = (f"{kind}s", f"{kind}es", f"{kind.removesuffix('y')}ies")
-        spellings = (kind, *possible_plurals, *self.known.short)
+        spellings = (kind, *possible_plurals, *self.owner_kind.short_names)
         names_kind = name in spellings or SHORT_NAMES.get(name) == kind
         return names_kind and is_group_meant(group, self.group)
 
     @property
-    def known(self) -> OwnerKind:
+    def owner_kind(self) -> OwnerKind:
         """Where this kind of resource keeps pod settings such as tolerations; empty if unknown."""
         return OWNER_KINDS.get((self.group, self.kind)) or OwnerKind()
 
@@ -58,24 +58,24 @@ def find_object(target: ObjectIdentity, snapshot: Snapshot) -> Object | None:
     return snapshot.get(kind, key) if kind is not None else None
 
 
-def operator_of_pod(pod: Pod, snapshot: Snapshot) -> Operated | None:
+def operator_of_pod(pod: Pod, snapshot: Snapshot) -> OperatorResource | None:
     """Return the operator's custom resource that owns the pod, even indirectly, or else None."""
     top_owner = top_controller_of(pod, snapshot)
     if top_owner is None:
         return None
     # For some operators the owner references do not lead to the resource, but a pod label does.
     for rule in TOPS_BY_LABEL:
-        has_extra_label = rule.witness is None or rule.witness in pod.labels.items()
-        if top_owner.kind in rule.below and rule.label in pod.labels and has_extra_label:
+        has_extra_label = rule.required_label is None or rule.required_label in pod.labels.items()
+        if top_owner.kind in rule.last_owner_kinds and rule.label in pod.labels and has_extra_label:
             name = top_owner.name if rule.same_name else pod.labels[rule.label]
-            return Operated(rule.group, rule.kind, name)
+            return OperatorResource(rule.group, rule.kind, name)
     item = find_object(ObjectIdentity(top_owner.kind, pod.namespace, top_owner.name), snapshot)
     if item is None or isinstance(item, CustomResource):
         return _as_custom_resource(top_owner)
     return operator_of(item)
 
 
-def operators_of_pod(pod: Pod, snapshot: Snapshot) -> tuple[Operated, ...]:
+def operators_of_pod(pod: Pod, snapshot: Snapshot) -> tuple[OperatorResource, ...]:
     """Return all custom resources that a pod belongs to, such as a KafkaNodePool and its Kafka."""
     resource = operator_of_pod(pod, snapshot)
     if resource is None:
@@ -85,7 +85,7 @@ def operators_of_pod(pod: Pod, snapshot: Snapshot) -> tuple[Operated, ...]:
     return tuple(dict.fromkeys(resources))
 
 
-def pause_of(owner: Operated, namespace: str, snapshot: Snapshot) -> str:
+def describe_pause(owner: OperatorResource, namespace: str, snapshot: Snapshot) -> str:
     """Return a clause such as "Cluster pg is hibernated (...)" if the custom resource is paused.
 
     If `owner` is a part of a larger resource, that resource is checked instead. Return "" if the
@@ -97,10 +97,10 @@ def pause_of(owner: Operated, namespace: str, snapshot: Snapshot) -> str:
     parent = whole_resource(owner, item)
     if parent != owner:
         item = snapshot.custom_resource(parent.group, parent.kind, namespace, parent.name)
-    return "" if item is None else item.pause
+    return "" if item is None else item.pause_clause
 
 
-def followers_of(pod: Pod, name: str, snapshot: Snapshot) -> tuple[str, ...]:
+def init_containers_following(pod: Pod, name: str, snapshot: Snapshot) -> tuple[str, ...]:
     """Return the init containers to which an operator copies the resources of container `name`.
 
     A change to that container's requests in the custom resource changes theirs too.
@@ -110,7 +110,7 @@ def followers_of(pod: Pod, name: str, snapshot: Snapshot) -> tuple[str, ...]:
     )
     if container is None:
         return ()
-    init_container_names = copies_of_resources(pod.spec, container)
+    init_container_names = init_containers_with_same_resources(pod.spec, container)
     if not init_container_names:
         return ()
     resource = operator_of_pod(pod, snapshot)
@@ -122,20 +122,20 @@ def followers_of(pod: Pod, name: str, snapshot: Snapshot) -> tuple[str, ...]:
     return init_container_names
 
 
-def whole_resource(resource: Operated, item: Object) -> Operated:
+def whole_resource(resource: OperatorResource, item: Object) -> OperatorResource:
     """Return the larger resource that `resource` is a part of, or else `resource` itself.
 
     For example, a KafkaNodePool is a part of a Kafka. The larger resource's name is read from a
     label of `item`, which is the object of `resource` or one of its pods.
     """
-    parent_kind, name_label = PARTS.get((resource.group, resource.kind), ("", ""))
+    parent_kind, name_label = PARENT_RESOURCES.get((resource.group, resource.kind), ("", ""))
     parent_name = item.metadata.labels.get(name_label)
     if parent_kind and parent_name:
-        return Operated(resource.group, parent_kind, parent_name)
+        return OperatorResource(resource.group, parent_kind, parent_name)
     return resource
 
 
-def operator_of(item: Object) -> Operated | None:
+def operator_of(item: Object) -> OperatorResource | None:
     """Return the custom resource that directly owns the object, or None.
 
     The owner is the object's controller, or else its only owner.
@@ -146,17 +146,17 @@ def operator_of(item: Object) -> Operated | None:
     return _as_custom_resource(owners[0]) if len(owners) == 1 else None
 
 
-def _as_custom_resource(owner: OwnerReference) -> Operated | None:
+def _as_custom_resource(owner: OwnerReference) -> OperatorResource | None:
     """Return the custom resource that an owner reference names; None for a built-in kind."""
     group = owner.api_version.rpartition("/")[0]
     # Built-in API groups have no dot, as "apps" shows, or end with ".k8s.io".
     looks_built_in = "." not in group or group.endswith(".k8s.io")
     if looks_built_in and (group, owner.kind) not in OWNER_KINDS:
         return None
-    return Operated(group, owner.kind.removesuffix(f".{group}"), owner.name)
+    return OperatorResource(group, owner.kind.removesuffix(f".{group}"), owner.name)
 
 
-def part_of(operated: Operated, pod: Pod, field: str = "") -> str:
+def part_name_of(operated: OperatorResource, pod: Pod, field: str = "") -> str:
     """Return the name of the part of a custom resource that the pod belongs to.
 
     A part is one set of equal pods, such as a node set of Elasticsearch. Return "" if the pod's
@@ -164,7 +164,7 @@ def part_of(operated: Operated, pod: Pod, field: str = "") -> str:
     count.
     """
     rules = POD_RULES.get((operated.group, operated.kind), PodRules())
-    rules = rules.of_part.get(field, rules)
+    rules = rules.rules_by_part.get(field, rules)
     # The label's value follows a template, in which {name} is the resource and {part} is the part.
     template = rules.labels.get(rules.part_label, "")
     prefix, placeholder, _ = template.partition("{part}")

@@ -109,7 +109,7 @@ def is_custom_workload(kind: str) -> bool:
     return kind in WORKLOADS_BY_NAME and BY_TYPE[WORKLOADS_BY_NAME[kind]].custom
 
 
-def labelled_owner(item: Object, snapshot: Snapshot) -> Templated | None:
+def workload_named_by_label(item: Object, snapshot: Snapshot) -> Templated | None:
     """Return the workload that a label of this pod or StatefulSet names, such as a LeaderWorkerSet.
 
     Return None if the snapshot has no such workload.
@@ -134,8 +134,8 @@ def is_part_of_workload(item: Workload) -> bool:
     return names_workload and item.metadata.controller is not None
 
 
-def labelled_owners(snapshot: Snapshot) -> set[Owner]:
-    """Return the workloads that `labelled_owner` can find in this snapshot."""
+def workloads_with_name_label(snapshot: Snapshot) -> set[Owner]:
+    """Return the workloads that `workload_named_by_label` can find in this snapshot."""
     return {
         Owner.of(item) for kind in _KINDS_WITH_NAME_LABEL for item in snapshot.all(kind).values()
     }
@@ -211,7 +211,7 @@ def revision_label_of(pod: Pod) -> str:
     return next((label for label in _KINDS_BY_HASH_LABEL if label in pod.labels), "")
 
 
-def owner_by_hash(pod: Pod) -> Owner | None:
+def workload_from_replica_set_name(pod: Pod) -> Owner | None:
     """Derive the pod's Deployment or Argo Rollout from the name of the pod's ReplicaSet.
 
     A ReplicaSet is named after its workload, plus the hash in the pod's label: "web-5d9c7" belongs
@@ -242,7 +242,7 @@ def pods_of(snapshot: Snapshot, workload: Workload) -> tuple[Pod, ...]:
     positions: set[int] = set()
     for replica_set in replica_sets_of(snapshot, workload):
         positions.update(index.positions_of(Owner.of(replica_set)))
-    positions.update(index.positions_of(owner, owner_by_hash))
+    positions.update(index.positions_of(owner, workload_from_replica_set_name))
     return tuple(pods[position] for position in sorted(positions))
 
 
@@ -270,19 +270,19 @@ def pods_by_owner(snapshot: Snapshot) -> Mapping[Owner | None, Sequence[Pod]]:
     A pod can be listed more than once, such as under its ReplicaSet and under its Deployment.
     """
     by_owner = defaultdict[Owner | None, list[Pod]](list)
-    has_labelled_owners = bool(labelled_owners(snapshot))
+    has_labelled_owners = bool(workloads_with_name_label(snapshot))
     for owner, keys in keys_by_controller(snapshot.all(Pod)).items():
         pods = list(map(snapshot.all(Pod).__getitem__, keys))
         by_owner[owner] += pods
         if has_labelled_owners:
             for pod in pods:
-                workload = labelled_owner(pod, snapshot)
+                workload = workload_named_by_label(pod, snapshot)
                 if workload and Owner.of(workload) != owner:
                     by_owner[Owner.of(workload)].append(pod)
         if owner is not None and workload_kind(owner.kind).holds_one_revision:
             replica_set = snapshot.get(ReplicaSet, f"{owner.namespace}/{owner.name}")
             if replica_set is None:
-                parent = owner_by_hash(pods[0])
+                parent = workload_from_replica_set_name(pods[0])
             else:
                 parent = owner_of(replica_set.metadata)
             if parent:
@@ -344,7 +344,7 @@ def _rollouts_with_template_labels(deployment: Workload, snapshot: Snapshot) -> 
     return rollouts
 
 
-def why_unread(kind: str) -> str:
+def describe_unread_kind(kind: str) -> str:
     """Return the clause that tells the user that the objects of a custom kind were not read."""
     return f"the cluster's {kind} objects were not read"
 
@@ -355,7 +355,7 @@ def controller_chain(pod: Object, snapshot: Snapshot) -> tuple[Templated, ...]:
     Only controllers that are in the snapshot are returned. `pod` may also be a workload, such as a
     ReplicaSet.
     """
-    if (workload := labelled_owner(pod, snapshot)) is not None:
+    if (workload := workload_named_by_label(pod, snapshot)) is not None:
         return (workload.for_pod(pod) if isinstance(pod, Pod) else workload,)
     owner = _templated_owner(pod, snapshot)
     parent = _templated_owner(owner, snapshot) if owner and owner.holds_one_revision else None
@@ -374,7 +374,7 @@ def top_controller_of(pod: Pod, snapshot: Snapshot) -> OwnerReference | None:
     the pod's ReplicaSet is not in the snapshot, the Deployment's name is derived from the
     ReplicaSet's name.
     """
-    if (workload := labelled_owner(pod, snapshot)) is not None:
+    if (workload := workload_named_by_label(pod, snapshot)) is not None:
         return OwnerReference(workload.kind, workload.name, workload.metadata.uid, controller=True)
     top = pod.metadata.controller
     seen_kinds = set[str]()  # ends the loop if the owner references form a cycle
@@ -382,7 +382,7 @@ def top_controller_of(pod: Pod, snapshot: Snapshot) -> OwnerReference | None:
         seen_kinds.add(top.kind)
         item = snapshot.get(WORKLOADS_BY_NAME[top.kind], f"{pod.namespace}/{top.name}")
         lacks_replica_set = item is None and workload_kind(top).holds_one_revision
-        if lacks_replica_set and (parent := owner_by_hash(pod)):
+        if lacks_replica_set and (parent := workload_from_replica_set_name(pod)):
             return OwnerReference(parent.kind, parent.name, controller=True)
         if item is None or item.metadata.controller is None:
             break
@@ -451,7 +451,7 @@ def ordinal_of(pod: Pod) -> int | None:
     return parse_integer(digits)
 
 
-def waits_for(pod: Pod, other: Pod, snapshot: Snapshot) -> bool:
+def is_created_after(pod: Pod, other: Pod, snapshot: Snapshot) -> bool:
     """Return whether `pod` is created only after `other` is Ready.
 
     This can be true only if both pods belong to the same StatefulSet.
@@ -470,7 +470,7 @@ def waits_for(pod: Pod, other: Pod, snapshot: Snapshot) -> bool:
     return item is not None and item.creates_pods_in_order and other_ordinal < pod_ordinal
 
 
-def written_spec(item: Object) -> PodSpec:
+def manifest_pod_spec(item: Object) -> PodSpec:
     """Return the pod spec in the manifest of a pod, a workload or a CronJob."""
     return (item.template if isinstance(item, PodOwner) else template_of(item)).spec
 

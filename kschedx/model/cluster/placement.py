@@ -19,7 +19,7 @@ from kschedx.base.record import Record
 from kschedx.model.api.node import NO_EXECUTE, NO_SCHEDULE, Taint
 from kschedx.model.api.numbers import parse_integer
 from kschedx.model.api.pod import Pod, Toleration, TopologySpreadConstraint
-from kschedx.model.api.selectors import NodeTerm, matches_any_term, node_terms
+from kschedx.model.api.selectors import NodeTerm, matches_any_term, parse_node_terms
 from kschedx.model.cluster.node_view import NodeView
 
 HOSTNAME: Final = "kubernetes.io/hostname"
@@ -46,11 +46,11 @@ class RequiredNodeAffinity(Record):
         required = pod.spec.required_nodes
         return cls(
             tuple(pod.spec.node_selector.items()),
-            None if required is None else node_terms(required),
+            None if required is None else parse_node_terms(required),
         )
 
     @property
-    def keys(self) -> frozenset[str] | None:
+    def label_keys(self) -> frozenset[str] | None:
         """The keys of the node labels that these rules read.
 
         Nodes with equal values for these labels all match, or all do not. The result is None if a
@@ -130,6 +130,6 @@ def is_zone_label(key: str) -> bool:
     return key.endswith(("/zone", "/k8s-zone"))
 
 
-def is_hard(constraint: TopologySpreadConstraint) -> bool:
+def is_hard_spread(constraint: TopologySpreadConstraint) -> bool:
     """Return whether a topology spread constraint rejects nodes (DoNotSchedule)."""
     return constraint.when_unsatisfiable == "DoNotSchedule"

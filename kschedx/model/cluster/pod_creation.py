@@ -30,21 +30,25 @@ from kschedx.model.api.quantity import (
 )
 from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass, RuntimeClass
 from kschedx.model.api.workloads.replicaset import ReplicaSet
-from kschedx.model.api.workloads.workload import INVALID_POD
+from kschedx.model.api.workloads.workload import INVALID_POD_ANNOTATION
 from kschedx.model.cluster.accounting import (
     Accounting,
     Amounts,
-    is_extended,
+    is_extended_resource,
     pod_limits,
     pod_requests,
     to_thousandths,
 )
 from kschedx.model.cluster.critical_pods import lacks_quota_for_system_class
-from kschedx.model.cluster.events import Reported
+from kschedx.model.cluster.events import ReportedMessage
 from kschedx.model.cluster.mutations.addition import Addition, additions_of, is_injected
 from kschedx.model.cluster.mutations.injection import container_with_net_admin
 from kschedx.model.cluster.mutations.mutation import containers_of
-from kschedx.model.cluster.named_objects import NAMED, exists, names_in
+from kschedx.model.cluster.named_objects import (
+    KINDS_BY_REFUSAL_CODE,
+    named_object_exists,
+    names_by_refusal_code,
+)
 from kschedx.model.cluster.ownership import template_of
 from kschedx.model.cluster.round_amounts import round_amounts
 from kschedx.model.snapshot.admission.admit import Admission
@@ -54,7 +58,7 @@ from kschedx.model.snapshot.admission.pod_security import (
     Traits,
     traits_of,
 )
-from kschedx.model.snapshot.admission.start_settings import START
+from kschedx.model.snapshot.admission.start_settings import START_ANNOTATION
 from kschedx.model.snapshot.snapshot import Snapshot
 
 _DELIBERATE_CODES: Final = ("ordered-ready", "paused", "suspended")
@@ -72,17 +76,17 @@ class NotCreated(Record):
     """Another wording of `message` for an answer's first sentence; empty if none is needed."""
     name: Hidden[str] = ""
     """The object that is missing or at fault, such as a PriorityClass or a LimitRange."""
-    report: Hidden[Reported | None] = None
+    report: Hidden[ReportedMessage | None] = None
     """The controller's condition or event that states this reason; None if kschedx derived it."""
 
     @classmethod
-    def reported(cls, code: str, report: Reported) -> Self:
+    def from_report(cls, code: str, report: ReportedMessage) -> Self:
         """Return a reason whose message quotes a controller's condition or event."""
         message = ": ".join(filter(None, (report.reason, report.text)))
         return cls(code, message, report=report)
 
     @property
-    def expected(self) -> bool:
+    def is_deliberate(self) -> bool:
         """Whether the pods are held back on purpose."""
         return self.code in _DELIBERATE_CODES
 
@@ -96,12 +100,12 @@ class CreationRefusal(NotCreated, kw_only=True):
     """False if the rejection is only likely, such as one reported for an earlier pod."""
     additions: Hidden[tuple[Addition, ...]] = ()
     """The changes by mutating admission, such as an injected sidecar, that are at fault too."""
-    injected: Hidden[str] = ""
+    injected_container: Hidden[str] = ""
     """The name of the injected container that is at fault; empty if the template is at fault."""
     reporter: Hidden[str] = ""
     """The workload whose controller made `report`; empty if it is the pod's own workload."""
 
-    def blaming(self, pod: Pod, container: str) -> Self:
+    def with_container_at_fault(self, pod: Pod, container: str) -> Self:
         """Return a copy that records whether admission injected or changed the faulty container.
 
         `container` is the name of that container, or empty if no single container is at fault.
@@ -112,7 +116,7 @@ class CreationRefusal(NotCreated, kw_only=True):
             for addition in additions_of(pod)
             if container and addition.container == container
         )
-        return replace(self, additions=additions[:1], injected=injected)
+        return replace(self, additions=additions[:1], injected_container=injected)
 
     @property
     def doubt(self) -> str:
@@ -131,14 +135,14 @@ class ResourceRefusal(CreationRefusal, kw_only=True):
     resource: Hidden[str]
     side: Hidden[str]
     """The field that is at fault: "requests" or "limits"."""
-    accepted: Hidden[Mapping[str, Quantity]]
+    accepted_amounts: Hidden[Mapping[str, Quantity]]
     """The amounts that would end this rejection, by field: "requests" or "limits".
 
     Setting either field to its amount is enough.
     """
-    asked: Hidden[str] = ""
+    violation_text: Hidden[str] = ""
     """What violates a LimitRange, such as "container web has a memory limit of 6Gi"."""
-    bound: Hidden[str] = ""
+    bound_text: Hidden[str] = ""
     """What the violated LimitRange allows, such as "the maximum is 2Gi"."""
 
 
@@ -159,8 +163,8 @@ def creation_refusals(pod: Pod, admission: Admission, source: Object) -> Iterato
     `pod` already has the defaults and injected containers that admission gives it. `source` is the
     workload or revision whose template the pod has, or the manifest of a bare pod.
     """
-    yield from namespace_deletion(admission.snapshot, pod.namespace)
-    if invalid := pod.metadata.annotations.get(INVALID_POD):
+    yield from namespace_deletion_refusals(admission.snapshot, pod.namespace)
+    if invalid := pod.metadata.annotations.get(INVALID_POD_ANNOTATION):
         yield CreationRefusal("pod-invalid", invalid, about="invalid")
     yield from _missing_object_refusals(pod, source, admission.snapshot)
     yield from _priority_refusals(pod, admission)
@@ -172,8 +176,8 @@ def creation_refusals(pod: Pod, admission: Admission, source: Object) -> Iterato
     for refusal in invalid_resources(pod):
         # The refused limit may be a LimitRange's default, which the user's manifest does not show.
         range_name = _limit_range_with_default(refusal, template_of(source), limit_ranges)
-        blamed = replace(refusal, name=range_name).blaming(pod, refusal.container)
-        if range_name and blamed.injected:
+        blamed = replace(refusal, name=range_name).with_container_at_fault(pod, refusal.container)
+        if range_name and blamed.injected_container:
             blamed = replace(blamed, clause=_describe_default_limit(blamed))
         yield blamed
     for limit_range in limit_ranges:
@@ -193,7 +197,7 @@ def dry_run_refusal(refusal: str, doubt: str) -> CreationRefusal:
     return CreationRefusal("pod-invalid", message, about="invalid", is_certain=bool(refusal))
 
 
-def namespace_deletion(snapshot: Snapshot, name: str) -> Iterator[CreationRefusal]:
+def namespace_deletion_refusals(snapshot: Snapshot, name: str) -> Iterator[CreationRefusal]:
     """Yield a reason if the namespace is being deleted, so that nothing can be created in it."""
     namespace = snapshot.get(Namespace, name)
     if namespace is not None and namespace.metadata.deletion_timestamp:
@@ -205,7 +209,9 @@ def namespace_deletion(snapshot: Snapshot, name: str) -> Iterator[CreationRefusa
 def _priority_refusals(pod: Pod, admission: Admission) -> Iterator[CreationRefusal]:
     """Yield a refusal if the pod's priority or preemptionPolicy contradicts its PriorityClass."""
     # The annotation START marks a pod from a manifest, or from a template that a change writes.
-    if START not in pod.metadata.annotations or not admission.snapshot.read(PriorityClass):
+    if START_ANNOTATION not in pod.metadata.annotations or not admission.snapshot.read(
+        PriorityClass
+    ):
         return
     spec = pod.spec
     name = spec.priority_class_name
@@ -240,7 +246,7 @@ def _runtime_class_refusals(
 ) -> Iterator[CreationRefusal]:
     """Yield a refusal for overhead without a RuntimeClass, or a nodeSelector that defies one."""
     name = pod.spec.runtime_class_name
-    if pod.spec.overhead and not name and START in pod.metadata.annotations:
+    if pod.spec.overhead and not name and START_ANNOTATION in pod.metadata.annotations:
         yield CreationRefusal(
             "pod-invalid", "only a RuntimeClass may set overhead", about="overhead"
         )
@@ -258,11 +264,13 @@ def _missing_object_refusals(
     pod: Pod, source: Object, snapshot: Snapshot
 ) -> Iterator[CreationRefusal]:
     """Yield a refusal if the pod's PriorityClass, RuntimeClass or ServiceAccount is missing."""
-    for code, name in names_in(pod.spec, source, snapshot).items():
+    for code, name in names_by_refusal_code(pod.spec, source, snapshot).items():
         if not name or name in SYSTEM_PRIORITIES:  # every cluster has the system classes
             continue
-        if exists(NAMED[code], name, pod.namespace, snapshot) is False:  # None means unknown
-            about = f"{NAMED[code].kind_name} {name}"
+        if (
+            named_object_exists(KINDS_BY_REFUSAL_CODE[code], name, pod.namespace, snapshot) is False
+        ):  # None means unknown
+            about = f"{KINDS_BY_REFUSAL_CODE[code].kind_name} {name}"
             yield CreationRefusal(code, f"{about} does not exist", name=name, about=about)
 
 
@@ -275,7 +283,7 @@ def _pod_security_refusals(
     if level is None:
         return
     traits = traits_of(source, snapshot) or frozenset()
-    rules = level.violated_by(traits)
+    rules = level.rules_violated_by(traits)
     if any(rule.is_required for rule in rules) and _pods_get_security_context(
         source.namespace, snapshot
     ):
@@ -286,9 +294,9 @@ def _pod_security_refusals(
     elif container := container_with_net_admin(pod, snapshot):
         # The template passes, but an injected container needs the capability NET_ADMIN.
         traits |= _NET_ADMIN_TRAITS
-        if rules := level.violated_by(_NET_ADMIN_TRAITS):
+        if rules := level.rules_violated_by(_NET_ADMIN_TRAITS):
             refusal = _security_refusal(level, traits, rules)
-            yield replace(refusal, injected=container)
+            yield replace(refusal, injected_container=container)
 
 
 def _security_refusal(
@@ -333,7 +341,7 @@ def _limit_range_with_default(
 ) -> str:
     """Return the name of the LimitRange whose default is the refused limit; empty if none is."""
     # The request that would be accepted equals the container's limit.
-    limit = refusal.accepted.get("requests")
+    limit = refusal.accepted_amounts.get("requests")
     if limit is None:
         return ""
     for container in containers_of(template.spec):
@@ -349,10 +357,10 @@ def _limit_range_with_default(
 def _describe_default_limit(refusal: ResourceRefusal) -> str:
     """Say that a LimitRange's default limit is below the request of an injected container."""
     # To end the refusal, each field would have to take the present value of the other one.
-    limit = refusal.accepted["requests"]
-    request = refusal.accepted["limits"]
+    limit = refusal.accepted_amounts["requests"]
+    request = refusal.accepted_amounts["limits"]
     return (
-        f"LimitRange {refusal.name} gives the injected container {refusal.injected} a "
+        f"LimitRange {refusal.name} gives the injected container {refusal.injected_container} a "
         f"{refusal.resource} limit of {limit}, below its request of {request}"
     )
 
@@ -367,7 +375,7 @@ def invalid_resources(pod: Pod) -> Iterator[ResourceRefusal]:
         requests = container.resources.requests
         limits = container.resources.limits
         for name in sorted(requests):
-            may_overcommit = not is_extended(name) and not name.startswith("hugepages-")
+            may_overcommit = not is_extended_resource(name) and not name.startswith("hugepages-")
             request = to_milli(requests[name])
             problem = ""
             if name not in limits:
@@ -386,7 +394,7 @@ def invalid_resources(pod: Pod) -> Iterator[ResourceRefusal]:
                     container=container.name,
                     resource=name,
                     side="requests",
-                    accepted={"limits": requests[name], **lowered_request},
+                    accepted_amounts={"limits": requests[name], **lowered_request},
                 )
 
 
@@ -421,10 +429,10 @@ def _limit_range_refusals(
                 container=container_name,
                 resource=resource,
                 side="requests" if bound == "min" else "limits",
-                accepted=accepted,
-                asked=f"{subject} {problem}",
-                bound=allowed,
-            ).blaming(pod, container_name)
+                accepted_amounts=accepted,
+                violation_text=f"{subject} {problem}",
+                bound_text=allowed,
+            ).with_container_at_fault(pod, container_name)
 
 
 def _describe_bound(item: LimitRangeItem, bound: str, resource: str) -> str:

@@ -127,7 +127,7 @@ MAX_PODS_PER_TASK: Final = 1000
 The limit is needed because a manifest can set `replicas` as high as two billion.
 """
 _JOB_API_VERSION: Final = "batch.volcano.sh/v1alpha1"
-JOB: Final = "Job.batch.volcano.sh"
+VOLCANO_JOB_KIND: Final = "Job.batch.volcano.sh"
 """The kind of a Volcano Job, with its API group appended to tell it from a Kubernetes Job.
 
 `ObjectMeta.controller` reports the kind in this form.
@@ -140,7 +140,7 @@ def job_of(group: PodGroup, snapshot: Snapshot) -> VolcanoJob | None:
     Such a Job reverts any edits to its PodGroup.
     """
     owner = group.metadata.controller
-    if owner is None or owner.kind != JOB:
+    if owner is None or owner.kind != VOLCANO_JOB_KIND:
         return None
     return snapshot.get(VolcanoJob, f"{group.namespace}/{owner.name}")
 

@@ -17,9 +17,9 @@ from kschedx.model.cluster.claims import FILESYSTEM
 from kschedx.model.cluster.ownership import template_of, templates_of
 from kschedx.model.cluster.required_objects import RequiredObjects, has_only_ready_pods
 from kschedx.model.cluster.start_obstacles import PodToStart, StartObstacle, obstacles_in
-from kschedx.model.ecosystem.repository_tools import BUILT_IMAGES
+from kschedx.model.ecosystem.repository_tools import BUILT_IMAGE_PREFIXES
 from kschedx.model.snapshot.admission.start_settings import StartSettings, start_settings_of
-from kschedx.model.snapshot.admission.unread_fields import IS_DRAFT
+from kschedx.model.snapshot.admission.unread_fields import DRAFT_ANNOTATION
 from kschedx.model.snapshot.snapshot import Snapshot
 
 
@@ -36,7 +36,7 @@ class PodStart(Record, dict=True):
     """The workload before the change; None if it is new."""
     cluster: Snapshot
     """The cluster after the change."""
-    systems: frozenset[str] = frozenset()
+    operating_systems: frozenset[str] = frozenset()
     """The operating systems of the nodes that the pods may get; empty if they are not known."""
 
     @cached_property
@@ -45,12 +45,12 @@ class PodStart(Record, dict=True):
 
     def obstacles(self) -> list[StartObstacle]:
         """Return everything that keeps the pods from starting, the certain obstacles first."""
-        obstacles = (*self._obstacles_in_settings(), *self.lacks())
+        obstacles = (*self._obstacles_in_settings(), *self.missing_object_obstacles())
         return sorted(obstacles, key=lambda obstacle: not obstacle.is_certain)
 
-    def lacks(self) -> Iterator[StartObstacle]:
+    def missing_object_obstacles(self) -> Iterator[StartObstacle]:
         """Yield an obstacle for each ConfigMap, Secret or key that is missing, or may be."""
-        return RequiredObjects(self.source, self.stored, self.cluster).lacks()
+        return RequiredObjects(self.source, self.stored, self.cluster).missing_object_obstacles()
 
     def _obstacles_in_settings(self) -> Iterator[StartObstacle]:
         """Yield the obstacles in the template's own settings, such as an invalid image name."""
@@ -58,7 +58,7 @@ class PodStart(Record, dict=True):
         item = self.stored or self.source
         is_job = not isinstance(item, Pod) and (runs_to_completion(item) or runs_on_schedule(item))
         for obstacle in obstacles:
-            if is_job and obstacle.only_unready:
+            if is_job and obstacle.blocks_only_readiness:
                 continue  # a Job completes even if its pods never become Ready
             if not self._is_image_placeholder(obstacle) and not self._is_disproved(obstacle):
                 yield obstacle
@@ -71,16 +71,18 @@ class PodStart(Record, dict=True):
         """
         containers = (*self.spec.init_containers, *self.spec.containers)
         with_placeholder = (
-            container.name for container in containers if container.image.startswith(BUILT_IMAGES)
+            container.name
+            for container in containers
+            if container.image.startswith(BUILT_IMAGE_PREFIXES)
         )
         if obstacle.path != ("image",) or obstacle.container not in with_placeholder:
             return False
         if self.cluster.assumed_nodes:
             return True
-        if self.source.metadata.annotations.get(IS_DRAFT):
+        if self.source.metadata.annotations.get(DRAFT_ANNOTATION):
             return True
         templates = templates_of(self.source)
-        return any(template.metadata.annotations.get(IS_DRAFT) for template in templates)
+        return any(template.metadata.annotations.get(DRAFT_ANNOTATION) for template in templates)
 
     def _is_disproved(self, obstacle: StartObstacle) -> bool:
         """Return whether a pod of the real cluster is Ready although it has the same obstacle.
@@ -106,7 +108,9 @@ class PodStart(Record, dict=True):
         self, item: Object, spec: PodSpec, settings: StartSettings | None, cluster: Snapshot
     ) -> list[StartObstacle]:
         modes = _volume_modes(item, spec, cluster)
-        pod = PodToStart(spec, settings or StartSettings(), self.systems, item.namespace, modes)
+        pod = PodToStart(
+            spec, settings or StartSettings(), self.operating_systems, item.namespace, modes
+        )
         return obstacles_in(pod)
 
 

@@ -10,13 +10,19 @@ from typing import Final, Self
 from kschedx.base.caching import cached_by_identity
 from kschedx.base.record import Record, cached_property
 from kschedx.model.api.pod import Pod, PodSpec
-from kschedx.model.api.selectors import EVERYTHING, Selector, SelectorError, from_labels, parse
+from kschedx.model.api.selectors import (
+    EVERYTHING,
+    Selector,
+    SelectorError,
+    from_labels,
+    parse_label_selector,
+)
 from kschedx.model.cluster.accounting import (
     Accounting,
     Amounts,
     counted_requests,
-    in_units,
     pod_limits,
+    to_scheduler_units,
 )
 from kschedx.model.cluster.affinity import NO_TERMS, AffinityTerms, affinity_terms
 from kschedx.model.cluster.host_ports import HostPort, host_ports_of
@@ -71,10 +77,10 @@ class PodView(Record, dict=True, eq=False):
 
     @cached_property
     def limits(self) -> Amounts:
-        return in_units(pod_limits(self.pod, self.accounting))
+        return to_scheduler_units(pod_limits(self.pod, self.accounting))
 
     @cached_property
-    def nonzero(self) -> tuple[int, int]:
+    def scoring_requests(self) -> tuple[int, int]:
         """The pod's (millicores, memory bytes) for scoring, with defaults for missing requests."""
         return nonzero_requests(self.pod, self.accounting)
 
@@ -109,7 +115,7 @@ class PodView(Record, dict=True, eq=False):
             if constraint.when_unsatisfiable != "DoNotSchedule":
                 continue
             try:
-                selector = parse(constraint.label_selector)
+                selector = parse_label_selector(constraint.label_selector)
             except SelectorError:
                 return (EVERYTHING,)
             # matchLabelKeys narrows the selector to pods that share this pod's values of the keys.

@@ -17,7 +17,7 @@ from kschedx.model.cluster.ownership import (
     workload_kind,
 )
 from kschedx.model.cluster.references import ObjectName
-from kschedx.model.ecosystem.pod_replacement import PARTS
+from kschedx.model.ecosystem.pod_replacement import PARENT_RESOURCES
 from kschedx.model.ecosystem.top_owners import TOPS_BY_LABEL
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -25,7 +25,7 @@ BARE_POD: Final = "pod"
 """The value in place of a workload's kind for a pod that belongs to no workload."""
 
 _OPERATOR_PART_RULES: Final = tuple(
-    rule for rule in TOPS_BY_LABEL if (rule.group, rule.kind) in PARTS
+    rule for rule in TOPS_BY_LABEL if (rule.group, rule.kind) in PARENT_RESOURCES
 )
 """The rules by which a pod's label names one part of an operator's resource.
 
@@ -53,7 +53,7 @@ def workload_kind_and_name(pod: Pod, snapshot: Snapshot) -> tuple[str, str]:
     kind = owner.kind
     name = owner.name
     for rule in _OPERATOR_PART_RULES:
-        if owner.kind in rule.below and rule.label in pod.labels:
+        if owner.kind in rule.last_owner_kinds and rule.label in pod.labels:
             kind = rule.kind
             name = pod.labels[rule.label]
     return kind, name

@@ -16,10 +16,10 @@ from kschedx.base.caching import cached_for_recent
 from kschedx.base.published import Hidden, NodeNames
 from kschedx.base.record import Record, cached_property
 from kschedx.base.words import format_count
-from kschedx.model.api.cluster_autoscaler import STATUS_MAP, AutoscalerStatus
+from kschedx.model.api.cluster_autoscaler import STATUS_CONFIG_MAP, AutoscalerStatus
 from kschedx.model.api.core import ConfigMap
 from kschedx.model.api.node import Node
-from kschedx.model.api.quantity import CPU, MEMORY, Quantity, scheduler_amount, show
+from kschedx.model.api.quantity import CPU, MEMORY, Quantity, scheduler_amount, show_amount
 from kschedx.model.cluster.clock import Calendar
 from kschedx.model.cluster.new_nodes import permanent_taints
 from kschedx.model.cluster.placement import HARD_EFFECTS, ZONE
@@ -33,7 +33,7 @@ from kschedx.model.ecosystem.node_groups import (
 )
 from kschedx.model.ecosystem.node_kinds import GPU_MODEL_LABELS, ROLE_PREFIX, SYSTEM_LABEL
 from kschedx.model.snapshot.config_maps import read_status
-from kschedx.model.snapshot.group_members import Members, group_members, total_maximum
+from kschedx.model.snapshot.group_members import GroupMembers, group_members, total_maximum
 from kschedx.model.snapshot.snapshot import Snapshot
 
 _MAX_CACHED_NODE_SETS: Final = 16
@@ -64,9 +64,9 @@ class Pool(Record):
     """The autoscaler that is known to manage the pool; empty if there is none."""
     maximum: int | None = None
     """The number of nodes to which Cluster Autoscaler may grow the pool; null if unknown."""
-    groups: Hidden[tuple[Members, ...]] = ()
+    groups: Hidden[tuple[GroupMembers, ...]] = ()
     """The pool's node groups, as Cluster Autoscaler knows them. There may be one for each zone."""
-    empty_zones: Hidden[tuple[Members, ...]] = ()
+    empty_zones: Hidden[tuple[GroupMembers, ...]] = ()
     """The pool's node groups in the zones in which the pool has no node."""
 
     @property
@@ -92,7 +92,7 @@ class Pools(Record, dict=True):
     """The pools that have nodes, the largest first."""
     status: AutoscalerStatus | None
     """What Cluster Autoscaler reports; None if that is missing or stale."""
-    empty_groups: tuple[Members, ...] = ()
+    empty_groups: tuple[GroupMembers, ...] = ()
     """The node groups in Cluster Autoscaler's status that have no known node."""
 
     @cached_property
@@ -123,25 +123,25 @@ def pools_of(cluster: ClusterView) -> Pools:
     """Return the pools of the cluster's nodes."""
     # The pools also depend on Cluster Autoscaler's status, so its text is the key of the cache.
     config_maps = cluster.snapshot.all(ConfigMap).values()
-    status_text = tuple(repr(item.data) for item in config_maps if item.name == STATUS_MAP)
+    status_text = tuple(repr(item.data) for item in config_maps if item.name == STATUS_CONFIG_MAP)
     return cluster.cached_for_nodes(_find_pools, status_text)
 
 
 def autoscaler_status(snapshot: Snapshot) -> AutoscalerStatus | None:
     """Return the status that Cluster Autoscaler reports; None if it is missing or stale."""
-    item = status_map(snapshot)
+    item = autoscaler_status_config_map(snapshot)
     return None if item is None else read_status(item.data)
 
 
-def status_map(snapshot: Snapshot) -> ConfigMap | None:
+def autoscaler_status_config_map(snapshot: Snapshot) -> ConfigMap | None:
     """Return the ConfigMap with Cluster Autoscaler's status; None if it is missing or stale."""
     config_maps = snapshot.all(ConfigMap).values()
-    config_map = next((item for item in config_maps if item.name == STATUS_MAP), None)
+    config_map = next((item for item in config_maps if item.name == STATUS_CONFIG_MAP), None)
     if config_map is None or (status := read_status(config_map.data)) is None:
         return None
     # The calendar counts from the time of the snapshot, so an earlier time is negative.
     calendar = Calendar.of(snapshot.as_read or snapshot)
-    age = -(calendar.seconds(status.time) or 0)
+    age = -(calendar.seconds_from_start(status.time) or 0)
     return config_map if age <= _OUTDATED_SECONDS else None
 
 
@@ -170,7 +170,7 @@ def _find_pools(cluster: ClusterView, _status_text: Hashable) -> Pools:
     return Pools(tuple(pools), status, tuple(group for group in groups if not group.nodes))
 
 
-def _build_pool(name: str, nodes: Sequence[Node], groups: Sequence[Members] | None) -> Pool:
+def _build_pool(name: str, nodes: Sequence[Node], groups: Sequence[GroupMembers] | None) -> Pool:
     """Build the pool of these nodes.
 
     `groups` are the node groups with the pool's name, and may be empty. It is None for a pool that
@@ -234,7 +234,7 @@ def machine_size(node: Node) -> str:
     """Return the size of the node's machine, such as "8 cpu, 32Gi, 1 GPU"."""
     cpu, memory, gpus = _cpu_memory_and_gpus(node)
     gpu_count = [format_count(gpus, "GPU")] if gpus else []
-    return ", ".join([f"{show(CPU, cpu)} cpu", show(MEMORY, memory), *gpu_count])
+    return ", ".join([f"{show_amount(CPU, cpu)} cpu", show_amount(MEMORY, memory), *gpu_count])
 
 
 def _cpu_memory_and_gpus(node: Node) -> tuple[int, int, int]:
@@ -382,7 +382,7 @@ def _size_descriptions(node: Node) -> Iterator[str]:
     cpu, memory, gpus = _cpu_memory_and_gpus(node)
     parts = [f"{gpus}gpu"] if gpus else []
     yield _instance_type(node) or "".join(parts)
-    for part in (f"{show(CPU, cpu)}cpu", show(MEMORY, memory)):
+    for part in (f"{show_amount(CPU, cpu)}cpu", show_amount(MEMORY, memory)):
         parts.append(part)
         yield "-".join(parts)
     for label in (_OS_LABEL, _ARCH_LABEL):

@@ -19,7 +19,7 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.other_object import OtherObject
 from kschedx.model.api.pod import ContainerState, ContainerStatus, Pod
 
-IF_FOUND: Final = ("--wait=false", "--ignore-not-found")
+DELETE_IF_FOUND_OPTIONS: Final = ("--wait=false", "--ignore-not-found")
 """The options of `kubectl delete` for a pod that may be gone already.
 
 Without `--wait=false`, kubectl could wait for the end of a replacement pod with the same name.
@@ -76,7 +76,7 @@ def source_options(arguments: Sequence[str]) -> Iterator[str]:
             yield word
 
 
-def with_source(command: str, arguments: Sequence[str]) -> str:
+def with_source_options(command: str, arguments: Sequence[str]) -> str:
     """Add the user's `-f`, `--context` and `--kubeconfig` options to a suggested kschedx command.
 
     `arguments` is the user's command line. The suggested command then reads the same cluster or
@@ -93,7 +93,7 @@ def with_source(command: str, arguments: Sequence[str]) -> str:
     )
 
 
-def check_output_of(arguments: Sequence[str], options: Sequence[str] = ()) -> str:
+def pipe_into_check_command(arguments: Sequence[str], options: Sequence[str] = ()) -> str:
     """Return a command line that pipes the output of the command `arguments` into `kschedx check`.
 
     `options` are added to `kschedx check`.
@@ -126,7 +126,7 @@ def patch_command(kind: str, namespace: str, name: str, patch: object) -> str:
     )
 
 
-def merge_patch(item: str, name: str, namespace: str, spec: Mapping[str, Any]) -> str:
+def merge_patch_command(item: str, name: str, namespace: str, spec: Mapping[str, Any]) -> str:
     """Return the command that patches a custom resource's spec. `item` is its kind and group."""
     namespace_option = ("-n", namespace) if namespace else ()
     return kubectl(
@@ -253,6 +253,6 @@ def compact_json(value: object) -> str:
     return json.dumps(value, separators=(",", ":"))
 
 
-def saving_command(resources: str) -> str:
+def save_objects_command(resources: str) -> str:
     """Return the command that saves objects, such as "nodes,pods", in the file more.json."""
     return f"{kubectl('get', resources, '-o', 'json')} -A > more.json"

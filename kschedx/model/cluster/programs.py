@@ -74,7 +74,7 @@ class Program(Record, dict=True):
         return workload_kind(self.kind).runs_to_completion
 
     @property
-    def example(self) -> Pod:
+    def example_pod(self) -> Pod:
         """One of the program's pods. If it has none, a pod that is made from its template."""
         if self.pods or self.workload is None:
             return self.pods[0]
@@ -83,25 +83,25 @@ class Program(Record, dict=True):
     @cached_property
     def names(self) -> tuple[str, ...]:
         """The program's name, followed by the values of its app labels."""
-        return self.name, *filter(None, map(self.example.labels.get, _APP_LABELS))
+        return self.name, *filter(None, map(self.example_pod.labels.get, _APP_LABELS))
 
     @cached_property
     def images(self) -> str:
         """The images of the program's containers, without tags or digests, joined by spaces."""
-        spec = self.example.spec
+        spec = self.example_pod.spec
         containers = (*spec.init_containers, *spec.containers)
         return " ".join(
             re.sub(r"(:[^/]*|@.*)$", "", container.image) for container in containers
         ).lower()
 
     @cached_property
-    def surroundings(self) -> str:
+    def context_text(self) -> str:
         """The text that hints at the program, besides its names: namespace, images and containers.
 
         A company's name is in the registry and the path of all its images. So these parts of an
         image count only for a program that runs on every node or is named like a controller.
         """
-        spec = self.example.spec
+        spec = self.example_pod.spec
         is_infrastructure = self.per_node or _CONTROLLER_NAME.search(self.name)
         containers = (container.name for container in (*spec.init_containers, *spec.containers))
         images = self.images if is_infrastructure else re.sub(r"\S*/", "", self.images)
@@ -113,7 +113,7 @@ class Program(Record, dict=True):
 
         They are the values of its release labels and app labels, and the first word of its name.
         """
-        items = filter(None, (self.example, self.workload))
+        items = filter(None, (self.example_pod, self.workload))
         release_names = {
             item.metadata.labels.get(key, "") for item in items for key in _RELEASE_LABELS
         }
@@ -128,7 +128,9 @@ class Program(Record, dict=True):
 
     def is_made_by(self, group: str) -> bool:
         """Return whether a resource of the API group controls the program's workload or pods."""
-        owners = (member.metadata.controller for member in (self.workload, self.example) if member)
+        owners = (
+            member.metadata.controller for member in (self.workload, self.example_pod) if member
+        )
         return any(owner and owner.api_version.startswith(f"{group}/") for owner in owners)
 
     def title(self, namespace: str = "") -> str:
@@ -139,10 +141,10 @@ class Program(Record, dict=True):
         return f"{self.kind} {relative_name(f'{self.namespace}/{self.name}', namespace)}"
 
     def weight_of(self, word: str) -> int:
-        """Return 2 if the word is in `names`, 1 if it is only in `surroundings`, and else 0."""
+        """Return 2 if the word is in `names`, 1 if it is only in `context_text`, and else 0."""
         if has_word(" ".join(self.names), word):
             return 2
-        return 1 if has_word(self.surroundings, word) else 0
+        return 1 if has_word(self.context_text, word) else 0
 
     def is_known_as(self, identity: str) -> bool:
         """Return whether a Lease's holder, an event's source or a field manager is this program."""
@@ -190,7 +192,7 @@ def word_scores(name: str, programs: Sequence[Program], asker: Pod) -> dict[int,
     factors = _word_factors(name)
     has_domain = "." in name.partition("/")[0]
     asker_program = Program("", asker.namespace, asker.name, None, [asker])
-    asker_text = " ".join((*asker_program.names, asker_program.surroundings, asker_program.images))
+    asker_text = " ".join((*asker_program.names, asker_program.context_text, asker_program.images))
     asker_is_infrastructure = is_one_per_node(asker) or re.search("csi|provisioner", asker.name)
 
     exact_names = (name, f"{name}-scheduler")
@@ -301,6 +303,6 @@ def _programs_of_workloads(
 
 
 @cached_for_last
-def lasting_programs(snapshot: Snapshot) -> list[Program]:
+def long_running_programs(snapshot: Snapshot) -> list[Program]:
     """Return the programs that keep running, unlike Jobs."""
     return [program for program in programs_of(snapshot) if not program.runs_once]

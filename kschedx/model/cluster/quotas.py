@@ -19,7 +19,7 @@ from kschedx.base.words import join_names
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Pod, PodAffinityTerm
 from kschedx.model.api.policy import (
-    OF_STORAGE_CLASS,
+    STORAGE_CLASS_QUOTA_INFIX,
     ResourceQuota,
     ScopedResourceSelectorRequirement,
 )
@@ -28,8 +28,8 @@ from kschedx.model.api.quantity import (
     MEMORY,
     PODS,
     format_amounts,
-    full_amount,
     to_milli,
+    unbounded_amount,
 )
 from kschedx.model.api.release import Release
 from kschedx.model.api.storage import PersistentVolumeClaim
@@ -39,7 +39,7 @@ from kschedx.model.cluster.accounting import (
     supported_at_pod_level,
 )
 from kschedx.model.cluster.claims import ephemeral_claims, storage_bytes, storage_class_name
-from kschedx.model.cluster.clock import age_of, grace_period, latest_time
+from kschedx.model.cluster.clock import age_of, calendar_at_latest_time, grace_period
 from kschedx.model.cluster.mutations.addition import (
     additions_of,
     without_additions,
@@ -112,7 +112,9 @@ def quota_refusals(
             yield _omission_refusal(quota, omitted, pod)
         for resource in sorted(quota.spec.hard.keys() - omitted):
             if uses_status:
-                used = full_amount(counted_resource(resource), quota.status.used.get(resource, 0))
+                used = unbounded_amount(
+                    counted_resource(resource), quota.status.used.get(resource, 0)
+                )
             else:
                 used = _total_use(covered if resource == POD_OBJECTS else charged, resource)
             need = quota_use(pod, resource)
@@ -133,7 +135,7 @@ def _omission_refusal(quota: ResourceQuota, omitted: Sequence[str], pod: PodView
         container for container in _containers_omitting(omitted[0], pod) if container in mutated
     )
     refusal = _refusal(quota, omitted[0], problem, used=0, need=0)
-    return refusal.blaming(pod.pod, next(at_fault, ""))
+    return refusal.with_container_at_fault(pod.pod, next(at_fault, ""))
 
 
 def _with_additions(refusal: QuotaRefusal, pod: PodView) -> QuotaRefusal:
@@ -183,7 +185,7 @@ def _first_missing_pod_name(workload: Workload, pods: Sequence[Pod]) -> str:
     return next(name for name in names if name not in existing)
 
 
-def present_use(refusal: QuotaRefusal, admission: Admission) -> int:
+def usage_in_snapshot(refusal: QuotaRefusal, admission: Admission) -> int:
     """Return how much of the refused resource the pods in `admission.snapshot` use.
 
     This can be less than `refusal.used`, which also counts the pods that a simulation has added.
@@ -195,7 +197,7 @@ def present_use(refusal: QuotaRefusal, admission: Admission) -> int:
     unfinished = (pod for pod in pods_in_namespace(snapshot, quota.namespace) if not pod.terminal)
     covered = [PodView.of(pod, accounting) for pod in unfinished if _covers(quota, pod)]
     summed = _total_use(covered, resource)
-    reported = full_amount(counted_resource(resource), quota.status.used.get(resource, 0))
+    reported = unbounded_amount(counted_resource(resource), quota.status.used.get(resource, 0))
     return min(refusal.used, max(summed, reported))
 
 
@@ -209,7 +211,7 @@ def _verify_quota_status(
     resource = refusal.resource
     name = counted_resource(resource)
     used = _total_use([pod for pod in pods if _covers(quota, pod.pod)], resource)
-    hard = full_amount(name, quota.spec.hard[resource])
+    hard = unbounded_amount(name, quota.spec.hard[resource])
     if used + refusal.need > hard:
         return refusal
     stated, maximum, real = format_amounts(name, refusal.used, hard, used)
@@ -225,7 +227,7 @@ def _overdue_pod_keys(terminating: Sequence[Pod], snapshot: Snapshot) -> set[str
     """
     if not terminating:
         return set()
-    calendar = latest_time(snapshot)
+    calendar = calendar_at_latest_time(snapshot)
     ages = ((pod, age_of(pod.metadata.deletion_timestamp, calendar)) for pod in terminating)
     return {pod.key for pod, age in ages if (age or 0) > grace_period(pod)}
 
@@ -254,7 +256,7 @@ def quota_exceeded(
     `what` names the object in the message, such as "the next pod".
     """
     name = counted_resource(resource)
-    if need and used + need > (hard := full_amount(name, quota.spec.hard[resource])):
+    if need and used + need > (hard := unbounded_amount(name, quota.spec.hard[resource])):
         in_use, maximum, more = format_amounts(name, used, hard, need)
         if name == CPU:  # "4 of 4500m" would not show that these are cores and millicores
             common_unit = Unit.of(CPU, need, (used, hard))
@@ -324,7 +326,7 @@ def job_refusal(quotas: Iterable[ResourceQuota], existing: int) -> QuotaRefusal 
 def claim_use(claim: PersistentVolumeClaim, resource: str) -> int:
     """Return how much of a quota's resource the claim uses."""
     # A limit for one class has a name like "gold.storageclass.storage.k8s.io/requests.storage".
-    name = resource.removeprefix(f"{storage_class_name(claim)}{OF_STORAGE_CLASS}")
+    name = resource.removeprefix(f"{storage_class_name(claim)}{STORAGE_CLASS_QUOTA_INFIX}")
     if name == "requests.storage":
         return storage_bytes(claim.spec.resources.requests)
     return int(name.removeprefix("count/") == "persistentvolumeclaims")
@@ -344,19 +346,21 @@ def replica_set_refusal(
         hard = quota.spec.hard.get(resource) if quota.namespace == namespace else None
         used = existing
         if read is not None:
-            reported = full_amount(resource, quota.status.used.get(resource, 0))
+            reported = unbounded_amount(resource, quota.status.used.get(resource, 0))
             used += max(0, reported - read)
-        if hard is not None and used + 1 > full_amount(resource, hard):
+        if hard is not None and used + 1 > unbounded_amount(resource, hard):
             problem = f": {used} of {hard} {resource} used, and one more is needed"
             refusal = _refusal(quota, resource, problem, used, need=1)
-            return replace(refusal, hard=full_amount(resource, hard))
+            return replace(refusal, hard=unbounded_amount(resource, hard))
     return None
 
 
 def counted_resource(resource: str) -> str:
     """Return the resource that a name in a quota counts, such as "cpu" for "limits.cpu"."""
     return (
-        resource.rpartition(OF_STORAGE_CLASS)[2].removeprefix("requests.").removeprefix("limits.")
+        resource.rpartition(STORAGE_CLASS_QUOTA_INFIX)[2]
+        .removeprefix("requests.")
+        .removeprefix("limits.")
     )
 
 

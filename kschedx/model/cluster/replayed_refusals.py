@@ -29,10 +29,14 @@ _SERVER_MESSAGES: Final = {
 
 def replayed_codes(reply: Reply) -> frozenset[str]:
     """Return the codes of the replayable refusals that the server's reply states; often none."""
-    return frozenset(code for code, pattern in _SERVER_MESSAGES.items() if reply.says(pattern))
+    return frozenset(
+        code for code, pattern in _SERVER_MESSAGES.items() if reply.message_matches(pattern)
+    )
 
 
-def is_replayed(codes: Collection[str], item: Object | None, admission: Admission) -> bool:
+def replay_reproduces_refusal(
+    codes: Collection[str], item: Object | None, admission: Admission
+) -> bool:
     """Return whether the replay refuses the next pod of `item` with one of the server's `codes`.
 
     If so, the answer needs only the replay's refusal, which is more useful: unlike the dry run, the

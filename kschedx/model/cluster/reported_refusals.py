@@ -3,7 +3,7 @@
 When the API server refuses a pod, the controller records the error in a FailedCreate event or a
 ReplicaFailure condition, such as "exceeded quota: team". `refusal_in` classifies that message. A
 controller waits up to 17 minutes before it tries again, so the report can outlast its cause:
-`lasts` compares the report with the cluster's present objects.
+`refusal_still_applies` compares the report with the cluster's present objects.
 """
 
 import re
@@ -14,16 +14,16 @@ from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object
 from kschedx.model.api.policy import LimitRange, LimitRangeItem, ResourceQuota
 from kschedx.model.api.quantity import QuantityError, to_milli
-from kschedx.model.cluster.events import Reported
-from kschedx.model.cluster.named_objects import NAMED, exists
+from kschedx.model.cluster.events import ReportedMessage
+from kschedx.model.cluster.named_objects import KINDS_BY_REFUSAL_CODE, named_object_exists
 from kschedx.model.cluster.node_kinds import is_openshift
 from kschedx.model.cluster.pod_creation import CreationRefusal
 from kschedx.model.cluster.webhooks import has_endpoint, webhooks_named
 from kschedx.model.ecosystem.event_phrases import Meaning
-from kschedx.model.snapshot.admission.pod_security import ENFORCE
+from kschedx.model.snapshot.admission.pod_security import ENFORCE_LABEL
 from kschedx.model.snapshot.snapshot import Snapshot
 
-RECORDED: Final = "creation-refused"
+CREATION_REFUSED: Final = "creation-refused"
 """The code for a failed creation of pods that a condition or event reports, for any reason."""
 WEBHOOK_FAILS: Final = "webhook-fails"
 
@@ -42,14 +42,14 @@ class RefusalKind(NamedTuple):
     """
     article: str = "a"
 
-    def it(self, name: str) -> str:
+    def name_object(self, name: str) -> str:
         """Name the object at fault: "LimitRange small", or "a LimitRange" if `name` is empty."""
         return f"{self.noun} {name}" if name else f"{self.article} {self.noun}"
 
 
 _MISSING = "{it} does not exist"
 _DENIES = "{it} denies {them}"
-KINDS: Final = {
+REFUSAL_KINDS: Final = {
     WEBHOOK_FAILS: RefusalKind(
         Meaning.WEBHOOK_FAILED, "admission webhook", "the call to {it} fails", "an"
     ),
@@ -71,41 +71,47 @@ KINDS: Final = {
     ),
     "limit-range-violated": RefusalKind(Meaning.LIMIT_RANGE, "LimitRange"),
     "quota-exceeded": RefusalKind(Meaning.QUOTA, "ResourceQuota"),
-    RECORDED: RefusalKind(None, "", "its controller has failed to create {them}"),
+    CREATION_REFUSED: RefusalKind(None, "", "its controller has failed to create {them}"),
 }
 """The refusals that a message can describe, by their codes. The first that applies is taken."""
 
 
-def refusal_in(report: Reported) -> CreationRefusal:
+def refusal_in(report: ReportedMessage) -> CreationRefusal:
     """Return the refusal that a controller's condition or event describes."""
     code, name = _classify(report)
-    kind = KINDS[code]
-    message = kind.cause.format(it=kind.it(name), them="new pods")
+    kind = REFUSAL_KINDS[code]
+    message = kind.cause.format(it=kind.name_object(name), them="new pods")
     return CreationRefusal(code, message, name=name, report=report)
 
 
-def _classify(report: Reported) -> tuple[str, str]:
+def _classify(report: ReportedMessage) -> tuple[str, str]:
     """Return the code of the reported refusal, and the name of the object at fault or ""."""
-    for code, kind in KINDS.items():
+    for code, kind in REFUSAL_KINDS.items():
         if kind.meaning and (phrase := report.phrase(kind.meaning)):
             return code, phrase.names[0] if phrase.names else ""
-    return RECORDED, ""
+    return CREATION_REFUSED, ""
 
 
-def demands_amounts(report: Reported) -> bool:
+def quota_demands_amounts(report: ReportedMessage) -> bool:
     """Return whether a quota has refused a pod because it lacks requests or limits."""
     phrase = report.phrase(Meaning.QUOTA)
     return phrase is not None and phrase.template.startswith("failed quota")
 
 
-def lasts(report: Reported, namespace: str, snapshot: Snapshot) -> bool | None:
+def refusal_still_applies(
+    report: ReportedMessage, namespace: str, snapshot: Snapshot
+) -> bool | None:
     """Return whether the same pod would be refused again; None if the snapshot leaves it open.
 
     A refusal that cannot be checked at all, such as a webhook's denial, is assumed to last.
     """
     refusal = refusal_in(report)
-    if refusal.code in NAMED:  # a missing PriorityClass, RuntimeClass or ServiceAccount
-        return not exists(NAMED[refusal.code], refusal.name, namespace, snapshot)
+    if (
+        refusal.code in KINDS_BY_REFUSAL_CODE
+    ):  # a missing PriorityClass, RuntimeClass or ServiceAccount
+        return not named_object_exists(
+            KINDS_BY_REFUSAL_CODE[refusal.code], refusal.name, namespace, snapshot
+        )
     if refusal.code not in _LASTING_CHECKS:
         return True
     try:
@@ -123,7 +129,7 @@ def _absence_is_certain(kind: type[Object], namespace: str, snapshot: Snapshot) 
     return snapshot.read(kind, namespace) and bool(snapshot.taken_at or snapshot.all(kind))
 
 
-def _webhook_still_fails(report: Reported, namespace: str, snapshot: Snapshot) -> bool:
+def _webhook_still_fails(report: ReportedMessage, namespace: str, snapshot: Snapshot) -> bool:
     """Return whether a failed call to a webhook would still refuse a pod.
 
     It would not if the webhook now ignores failures, or if the call found no endpoint and the
@@ -142,12 +148,12 @@ def _webhook_still_fails(report: Reported, namespace: str, snapshot: Snapshot) -
 
 
 def _pod_security_still_refuses(
-    report: Reported, namespace: str, snapshot: Snapshot
+    report: ReportedMessage, namespace: str, snapshot: Snapshot
 ) -> bool | None:
     """Return whether Pod Security would still refuse the pod; None if that is not known."""
     namespace_object = snapshot.get(Namespace, namespace)
     labels = namespace_object.metadata.labels if namespace_object is not None else {}
-    level = labels.get(ENFORCE)
+    level = labels.get(ENFORCE_LABEL)
     if level == "privileged":
         return False
     if level not in ("baseline", "restricted"):
@@ -160,7 +166,7 @@ def _pod_security_still_refuses(
     was_relaxed = reported_level == "restricted" and level == "baseline"
     if was_relaxed and not re.search(_ALSO_BASELINE, report.text):
         return False
-    version = labels.get(f"{ENFORCE}-version", "latest")
+    version = labels.get(f"{ENFORCE_LABEL}-version", "latest")
     is_unchanged = reported_level == level and reported_version == version
     return True if is_unchanged else None
 
@@ -172,7 +178,9 @@ _ALSO_BASELINE: Final = (
 """A pattern for the violations of the level restricted that baseline may forbid too."""
 
 
-def _limit_range_still_refuses(report: Reported, namespace: str, snapshot: Snapshot) -> bool | None:
+def _limit_range_still_refuses(
+    report: ReportedMessage, namespace: str, snapshot: Snapshot
+) -> bool | None:
     """Return whether a LimitRange would still refuse the pod; None if that is not known.
 
     It would if a bound that the message quotes is unchanged.
@@ -195,7 +203,9 @@ def _limit_range_still_refuses(report: Reported, namespace: str, snapshot: Snaps
     return None
 
 
-def _quota_still_refuses(report: Reported, namespace: str, snapshot: Snapshot) -> bool | None:
+def _quota_still_refuses(
+    report: ReportedMessage, namespace: str, snapshot: Snapshot
+) -> bool | None:
     """Return whether the quota would still refuse the pod; None if that is not known."""
     name = refusal_in(report).name
     quota = snapshot.get(ResourceQuota, f"{namespace}/{name}")
@@ -219,7 +229,7 @@ def _quota_still_refuses(report: Reported, namespace: str, snapshot: Snapshot) -
     return False
 
 
-_LASTING_CHECKS: Final[Mapping[str, Callable[[Reported, str, Snapshot], bool | None]]] = {
+_LASTING_CHECKS: Final[Mapping[str, Callable[[ReportedMessage, str, Snapshot], bool | None]]] = {
     WEBHOOK_FAILS: _webhook_still_fails,
     "pod-security-violated": _pod_security_still_refuses,
     "limit-range-violated": _limit_range_still_refuses,

@@ -23,14 +23,14 @@ from kschedx.model.cluster.start_obstacles import KeyMismatch, StartObstacle
 from kschedx.model.snapshot.admission.requirements import (
     RequiredObject,
     binary_keys_in,
+    data_keys_in,
     items_at,
-    keys_in,
     requirements_of,
 )
 from kschedx.model.snapshot.admission.start_settings import start_settings_of
-from kschedx.model.snapshot.admission.unread_fields import account_of
-from kschedx.model.snapshot.kinds import APPLIED
-from kschedx.model.snapshot.snapshot import Contents, Snapshot
+from kschedx.model.snapshot.admission.unread_fields import service_account_of
+from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
+from kschedx.model.snapshot.snapshot import ConfigContents, Snapshot
 
 # The templates of the messages. They also serve to tell the cases apart.
 _DELETED: Final = "it needs {}, which the change deletes"
@@ -56,7 +56,7 @@ class RequiredObjects(Record, dict=True):
     cluster: Snapshot
     """The cluster after the change."""
 
-    def lacks(self) -> Iterator[StartObstacle]:
+    def missing_object_obstacles(self) -> Iterator[StartObstacle]:
         """Yield an obstacle for each required object or key that is missing or in doubt."""
         has_evidence = self.cluster.rewritten or self.cluster.read_keys
         if self.source is self.stored and not has_evidence:
@@ -74,7 +74,7 @@ class RequiredObjects(Record, dict=True):
                 is_certain,
                 requirement=missing,
                 is_unread=message == _NOT_KNOWN,
-                keys=self._compare_keys(missing.whole) if lacks_only_key else None,
+                keys=self._compare_keys(missing.without_key) if lacks_only_key else None,
             )
 
     def _compare_keys(self, target: RequiredObject) -> KeyMismatch | None:
@@ -85,11 +85,13 @@ class RequiredObjects(Record, dict=True):
         cluster = self.cluster
         address = (target.kind, self.source.namespace, target.name)
         document = cluster.unread_object(*address)
-        keys = cluster.read_keys.get(address) if document is None else keys_in(document)
+        keys = cluster.read_keys.get(address) if document is None else data_keys_in(document)
         if keys is None or cluster.contents_of(*address):
             return None
         needed = {
-            wanted.key for wanted in self._requirements() if wanted.key and wanted.whole == target
+            wanted.key
+            for wanted in self._requirements()
+            if wanted.key and wanted.without_key == target
         }
         owners = items_at(document, "metadata.ownerReferences")
         controllers = (
@@ -107,7 +109,7 @@ class RequiredObjects(Record, dict=True):
         yield from of_template
         # Admission gives a pod without pull secrets those of its ServiceAccount.
         if self.cluster.rewritten and not any(wanted.is_for_images for wanted in of_template):
-            key = f"{self.source.namespace}/{account_of(self.source, self.cluster)}"
+            key = f"{self.source.namespace}/{service_account_of(self.source, self.cluster)}"
             if account := self.cluster.get(ServiceAccount, key):
                 yield from requirements_of(account, self.cluster) or ()
 
@@ -116,7 +118,7 @@ class RequiredObjects(Record, dict=True):
 
         Return None if `wanted` exists, or is assumed to.
         """
-        if wanted.whole == _ROOT_CA.whole:
+        if wanted.without_key == _ROOT_CA.without_key:
             return None if wanted.key in ("", _ROOT_CA.key) else (wanted, _ABSENT)
         # What the change has left of the object; None if the change does not touch it.
         written = self.cluster.contents_of(wanted.kind, self.source.namespace, wanted.name)
@@ -124,10 +126,10 @@ class RequiredObjects(Record, dict=True):
             return wanted, _BINARY
         if written is not None:
             if not written.exists:
-                return wanted.whole, _DELETED
+                return wanted.without_key, _DELETED
             if not wanted.key or written.keys.get(wanted.key) or written.is_assumed:
                 return None
-            keeps_key = written.keys.get(wanted.key, written.others)
+            keeps_key = written.keys.get(wanted.key, written.keeps_other_keys)
             if not keeps_key:
                 return self._problem_after_write(wanted, written, is_gone=keeps_key is False)
 
@@ -140,7 +142,7 @@ class RequiredObjects(Record, dict=True):
         return self._problem_in_input(wanted)
 
     def _problem_after_write(
-        self, wanted: RequiredObject, written: Contents, *, is_gone: bool
+        self, wanted: RequiredObject, written: ConfigContents, *, is_gone: bool
     ) -> tuple[RequiredObject, str] | None:
         """Like `_find_problem`, for a key of an object that the change writes without that key.
 
@@ -162,7 +164,7 @@ class RequiredObjects(Record, dict=True):
         address = (wanted.kind, self.source.namespace, wanted.name)
         return address in read and wanted.key not in (read[address] or ())
 
-    def _is_binary_variable(self, wanted: RequiredObject, written: Contents | None) -> bool:
+    def _is_binary_variable(self, wanted: RequiredObject, written: ConfigContents | None) -> bool:
         """Return whether an environment variable refers to a key in a ConfigMap's `binaryData`."""
         if written:
             binary_keys = written.binary_keys
@@ -180,13 +182,13 @@ class RequiredObjects(Record, dict=True):
         namespace = self.source.namespace
         address = wanted.kind, namespace, wanted.name
         document = cluster.unread_object(*address)
-        keys = cluster.read_keys.get(address) if document is None else keys_in(document)
+        keys = cluster.read_keys.get(address) if document is None else data_keys_in(document)
         if keys is not None and (not wanted.key or wanted.key in keys):
             return None
         is_read = address in cluster.read_keys or cluster.has_listed(wanted.kind, namespace)
         if keys is None and not is_read:
             return wanted, _NOT_KNOWN
-        lacking = wanted.whole if keys is None else wanted
+        lacking = wanted.without_key if keys is None else wanted
         # A Job or an operator that the change starts may still create the object.
         return lacking, _NOT_MADE_YET if namespace in cluster.may_gain_objects else _ABSENT
 
@@ -196,14 +198,14 @@ class RequiredObjects(Record, dict=True):
 
     @cached_property
     def _required_before_change(self) -> set[RequiredObject]:
-        return with_whole_objects(self.stored, self.cluster.as_read or self.cluster)
+        return requirements_met_by_running(self.stored, self.cluster.as_read or self.cluster)
 
     @cached_property
     def _required_by_ready_pods(self) -> set[RequiredObject]:
         return required_by_ready_pods(self.cluster.as_read or self.cluster, self.source.namespace)
 
 
-def worst_lack(item: Object, cluster: Snapshot) -> StartObstacle | None:
+def worst_lost_requirement(item: Object, cluster: Snapshot) -> StartObstacle | None:
     """Return an object or key that a change takes away from the unchanged workload `item`.
 
     A certain loss is preferred to a possible one. Return None if the workload loses nothing.
@@ -219,21 +221,23 @@ def worst_lack(item: Object, cluster: Snapshot) -> StartObstacle | None:
             if not contents.is_new
         }
         cluster = replace(cluster, rewritten=rewritten)
-    obstacles = RequiredObjects(source=item, stored=item, cluster=cluster).lacks()
+    obstacles = RequiredObjects(
+        source=item, stored=item, cluster=cluster
+    ).missing_object_obstacles()
     return max(obstacles, key=lambda obstacle: obstacle.is_certain, default=None)
 
 
 def required_by_ready_pods(cluster: Snapshot, namespace: str) -> set[RequiredObject]:
     """Return the objects and keys that must have existed when the running pods started."""
     required: set[RequiredObject] = set()
-    for kind in APPLIED:
+    for kind in APPLIED_WORKLOADS:
         for workload in cluster.in_namespace(kind, namespace).values():
             if has_only_ready_pods(workload, cluster):
-                required |= with_whole_objects(workload, cluster)
+                required |= requirements_met_by_running(workload, cluster)
     return required
 
 
-def with_whole_objects(item: Object | None, cluster: Snapshot) -> set[RequiredObject]:
+def requirements_met_by_running(item: Object | None, cluster: Snapshot) -> set[RequiredObject]:
     """Return what must exist if the pods of `item` run: its requirements, and each key's object.
 
     Image pull secrets are left out, because a pod may start without them.
@@ -243,7 +247,7 @@ def with_whole_objects(item: Object | None, cluster: Snapshot) -> set[RequiredOb
         return required
     for wanted in requirements_of(item, cluster) or ():
         if not wanted.is_for_images:
-            required.update((wanted, wanted.whole))
+            required.update((wanted, wanted.without_key))
     return required
 
 
@@ -255,7 +259,7 @@ def has_only_ready_pods(item: Object, cluster: Snapshot) -> bool:
     return bool(pods) and all(pod.ready for pod in pods)
 
 
-def lost_account(
+def deleted_account_obstacles(
     source: Object, before: Snapshot, cluster: Snapshot, created: Container[str]
 ) -> Iterator[StartObstacle]:
     """Yield an obstacle if the change has deleted the ServiceAccount that `source` uses.
@@ -264,7 +268,7 @@ def lost_account(
     and `cluster` are the cluster before and after the change. `created` has the keys of the
     accounts that the change has created.
     """
-    name = account_of(source, cluster)
+    name = service_account_of(source, cluster)
     key = f"{source.namespace}/{name}"
     # Kubernetes recreates the account "default".
     was_there = name != "default" and (key in created or before.get(ServiceAccount, key))

@@ -8,12 +8,12 @@ labels identify a group, and which pod is its leader.
 from collections.abc import Iterable
 
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.ownership import labelled_owner
+from kschedx.model.cluster.ownership import workload_named_by_label
 from kschedx.model.ecosystem.pod_replacement import LEADER_AND_WORKERS, RESTART_GROUPS, RestartGroup
 from kschedx.model.snapshot.snapshot import Snapshot
 
 
-def stopped_with(keys: Iterable[str], snapshot: Snapshot) -> dict[str, bool]:
+def pods_stopped_with(keys: Iterable[str], snapshot: Snapshot) -> dict[str, bool]:
     """Return the other pods that may stop if the pods with these keys are deleted.
 
     The result maps each such pod's "namespace/name" to whether it is certain to stop.
@@ -59,7 +59,7 @@ def _restart_certainty(
     if group is not LEADER_AND_WORKERS:
         return None
     # The pod is a worker of a LeaderWorkerSet, whose restartPolicy decides.
-    leader_worker_set = labelled_owner(pod, snapshot)
+    leader_worker_set = workload_named_by_label(pod, snapshot)
     if leader_worker_set is None:
         return False
     is_starting = any(member.status.phase == "Pending" for member in members)

@@ -40,7 +40,7 @@ from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation, key_of,
 
 TEMPLATE_FACTS: Final = "kschedx.io/template"
 """The annotation that holds a workload's `TemplateFacts` in a saved snapshot."""
-HIDDEN: Final = "..."
+HIDDEN_VALUE: Final = "..."
 """The stand-in for a value that may be a secret, such as that of an environment variable."""
 _REVISION_ANNOTATION: Final = "deployment.kubernetes.io/revision"
 _SCHEDULING_FIELDS: Final = "|".join(field.name for field in fields_without(Trait.HAS_OTHER_PARTS))
@@ -112,7 +112,7 @@ class TemplateFieldChange(Struct, frozen=True):
         path = self.field_name
         if not self.after:
             return f"removed {path}"
-        if HIDDEN in (self.before, self.after):
+        if HIDDEN_VALUE in (self.before, self.after):
             return f"{'changed' if self.before else 'set'} {path}"
         if not self.before:
             return f"set {path} to {self.after}"
@@ -248,7 +248,7 @@ def is_of_revision(pod: Pod, revision: Revision) -> bool:
     return f"-{revision.name}".endswith(f"-{pod.labels.get(REVISION_LABEL)}")
 
 
-def is_first_of_revision(pod: Pod, workload: Workload, cluster: ClusterView, within: int) -> bool:
+def is_in_unproven_rollout(pod: Pod, workload: Workload, cluster: ClusterView, within: int) -> bool:
     """Return whether `pod` belongs to an ongoing rollout in which no new pod is Ready yet.
 
     The pod must be of the newest revision. The rollout counts as ongoing if older pods remain, or
@@ -257,8 +257,8 @@ def is_first_of_revision(pod: Pod, workload: Workload, cluster: ClusterView, wit
     newest = revisions_of(workload, cluster.snapshot)[0]
     pods = pods_of(cluster.snapshot, workload)
     new_pods = [member for member in pods if is_of_revision(member, newest)]
-    pod_created = cluster.calendar.seconds(pod.metadata.creation_timestamp) or 0
-    revision_created = cluster.calendar.seconds(newest.metadata.creation_timestamp) or 0
+    pod_created = cluster.calendar.seconds_from_start(pod.metadata.creation_timestamp) or 0
+    revision_created = cluster.calendar.seconds_from_start(newest.metadata.creation_timestamp) or 0
     is_under_way = len(new_pods) < len(pods) or pod_created - revision_created < within
     return pod in new_pods and is_under_way and not any(new_pod.ready for new_pod in new_pods)
 
@@ -307,8 +307,8 @@ def _without_free_text(change: TemplateFieldChange) -> TemplateFieldChange:
     path = _FREE_KEY.sub(r"\1\2", change.path)  # "...env[TOKEN].value" becomes "...env.value"
     if not _FREE_TEXT.search(change.path):
         return replace(change, path=path)
-    before = HIDDEN if change.before else ""
-    after = HIDDEN if change.after else ""
+    before = HIDDEN_VALUE if change.before else ""
+    after = HIDDEN_VALUE if change.after else ""
     return TemplateFieldChange(path, before, after)
 
 
@@ -361,8 +361,8 @@ def _compare_fields(
             new = _format_or_hide(path, after.get(path))
             changes.append(TemplateFieldChange(path, old, new))
         else:  # the block was added or removed, so all its fields give the same change
-            old = HIDDEN if block in blocks_before else ""
-            new = HIDDEN if block in blocks_after else ""
+            old = HIDDEN_VALUE if block in blocks_before else ""
+            new = HIDDEN_VALUE if block in blocks_after else ""
             changes.append(TemplateFieldChange(block, old, new))
     return tuple(dict.fromkeys(changes))
 
@@ -372,7 +372,7 @@ def _format_or_hide(path: str, value: Any) -> str:
     if value is None:
         return ""
     text = str(value).lower() if isinstance(value, bool) else str(value)
-    return text if may_show(path, value) else HIDDEN
+    return text if may_show(path, value) else HIDDEN_VALUE
 
 
 def may_show(path: str, value: Any) -> bool:

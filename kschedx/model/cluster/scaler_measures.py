@@ -76,7 +76,7 @@ class ScalerStatus(Struct, frozen=True):
     """When the HPA last changed the number of replicas; empty if that is not known."""
 
 
-def status_of(scaler: HorizontalPodAutoscaler, snapshot: Snapshot) -> ScalerStatus:
+def scaler_status_of(scaler: HorizontalPodAutoscaler, snapshot: Snapshot) -> ScalerStatus:
     """Return the autoscaler's status. An older or redacted snapshot has only the targets."""
     if saved := decode_annotation(scaler, SCALER_STATUS, ScalerStatus):
         return saved
@@ -93,7 +93,7 @@ def deciding_measure(
     If the autoscaler's status has no value for a utilization, the pods' metrics give it.
     """
     measures = []
-    for measure in status_of(scaler, snapshot).measures:
+    for measure in scaler_status_of(scaler, snapshot).measures:
         is_computable = measure.field == _UTILIZATION and measure.load is None
         if is_computable and (percent := _utilization(measure, workload, snapshot)) is not None:
             measures.append(replace(measure, current=str(percent)))

@@ -18,7 +18,7 @@ def scaler_of(target: ObjectIdentity, snapshot: Snapshot) -> HorizontalPodAutosc
     for _, scaler in sorted(snapshot.all(HorizontalPodAutoscaler).items()):
         reference = scaler.spec.scale_target_ref
         has_name = scaler.namespace == target.namespace and reference.name == target.name
-        if reference.names_kind(kind) and has_name:
+        if reference.refers_to_kind(kind) and has_name:
             return scaler
     return None
 

@@ -26,7 +26,7 @@ OS_LABEL: Final = "kubernetes.io/os"
 _SMALLEST_MEMORY_LIMIT: Final = 1 << 20
 _MAX_HOST_NAME: Final = 64
 _USUAL_CLUSTER_DOMAIN: Final = "cluster.local"
-MEDIA: Final = ("Memory", "HugePages")
+EMPTY_DIR_MEDIA: Final = ("Memory", "HugePages")
 """The valid values of `emptyDir.medium`, besides "" and "HugePages-<size>"."""
 _FIELD_BY_VOLUME_MODE: Final = {"Block": "volumeDevices", "Filesystem": "volumeMounts"}
 """For each volumeMode of a claim, the field in which a container must list the volume."""
@@ -64,11 +64,11 @@ class StartObstacle(Record):
     container: str = ""
     path: tuple[str, ...] = ()
     """The field at fault, in the container or else in the pod spec."""
-    only_unready: bool = False
+    blocks_only_readiness: bool = False
     """Whether the containers do run, and only readiness is blocked. A Job then still completes."""
     value: str = ""
     """The value of the field at `path`, if it looks like a slip; otherwise empty."""
-    meant: str = ""
+    intended_value: str = ""
     """The value that the author probably intended instead of `value`; empty if none is likely."""
     requirement: RequiredObject | None = None
     """The ConfigMap, Secret or key that the pod lacks; None for other obstacles."""
@@ -88,7 +88,7 @@ class StartObstacle(Record):
     @property
     def predicate(self) -> str:
         """The words that follow the pod's name in a sentence about the obstacle."""
-        return "never becomes Ready" if self.only_unready else "cannot start"
+        return "never becomes Ready" if self.blocks_only_readiness else "cannot start"
 
 
 class PodToStart(Record):
@@ -97,7 +97,7 @@ class PodToStart(Record):
     spec: PodSpec
     settings: StartSettings
     """The fields of the spec that `PodSpec` drops, such as probes and security contexts."""
-    systems: frozenset[str] = frozenset()
+    operating_systems: frozenset[str] = frozenset()
     """The operating systems of the nodes that the pod may get; empty if they are not known."""
     namespace: str = ""
     volume_modes: Mapping[str, str] = field(default_factory=dict)
@@ -144,10 +144,10 @@ def _wrong_operating_system(pod: PodToStart) -> Iterator[StartObstacle]:
     Upstream: pkg/kubelet/lifecycle/predicate.go rejectPodAdmissionBasedOnOSField.
     """
     pod_os = pod.settings.os
-    if pod_os and pod.systems and pod_os.name not in pod.systems:
-        node_os = min(pod.systems)
+    if pod_os and pod.operating_systems and pod_os.name not in pod.operating_systems:
+        node_os = min(pod.operating_systems)
         clause = f"it is for {pod_os.name}, and its node runs {node_os}"
-        yield StartObstacle(clause, path=("os", "name"), value=pod_os.name, meant=node_os)
+        yield StartObstacle(clause, path=("os", "name"), value=pod_os.name, intended_value=node_os)
 
 
 def _unknown_probe_port(pod: PodToStart) -> Iterator[StartObstacle]:
@@ -173,9 +173,9 @@ def _unknown_probe_port(pod: PodToStart) -> Iterator[StartObstacle]:
                     "and the container has no port of that name",
                     container=container.name,
                     path=(probe_name, "httpGet" if probe.http_get else "tcpSocket", "port"),
-                    only_unready=True,
+                    blocks_only_readiness=True,
                     value=str(action.port),
-                    meant=port_names[0] if len(port_names) == 1 else "",
+                    intended_value=port_names[0] if len(port_names) == 1 else "",
                 )
 
 
@@ -199,7 +199,7 @@ def _tiny_memory_limit(pod: PodToStart) -> Iterator[StartObstacle]:
                 container=container.name,
                 path=("resources", "limits", "memory"),
                 value=str(limit),
-                meant=meant.amount if meant else "",
+                intended_value=meant.amount if meant else "",
             )
 
 
@@ -209,12 +209,12 @@ def _unknown_medium(pod: PodToStart) -> Iterator[StartObstacle]:
     Upstream: pkg/volume/emptydir/empty_dir.go SetUpAt.
     """
     for volume, medium in pod.settings.setup.media:
-        if medium not in MEDIA and not medium.startswith("HugePages-"):
+        if medium not in EMPTY_DIR_MEDIA and not medium.startswith("HugePages-"):
             yield StartObstacle(
                 f"volume {volume} has the medium {printable(medium[:60])}, which no kubelet knows",
                 path=("volumes", "emptyDir", "medium"),
                 value=medium,
-                meant=likely_intended_name(medium, MEDIA),
+                intended_value=likely_intended_name(medium, EMPTY_DIR_MEDIA),
             )
 
 
@@ -293,7 +293,7 @@ def _readiness_gate(pod: PodToStart) -> Iterator[StartObstacle]:
             f"its readiness gate {gate.condition_type} needs a controller, and no Ready pod has it",
             is_certain=False,
             path=("readinessGates", gate.condition_type),
-            only_unready=True,
+            blocks_only_readiness=True,
         )
 
 

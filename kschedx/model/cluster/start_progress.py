@@ -18,7 +18,12 @@ from kschedx.model.api.storage import (
 )
 from kschedx.model.cluster.claims import claim_name
 from kschedx.model.cluster.clock import Calendar
-from kschedx.model.cluster.events import Reported, events_of, is_echo, is_refuted
+from kschedx.model.cluster.events import (
+    ReportedMessage,
+    events_of,
+    is_refuted,
+    repeats_container_status,
+)
 from kschedx.model.cluster.health import container_origin
 from kschedx.model.cluster.needs import KUBELET_SECONDS, RETRY_SECONDS
 from kschedx.model.cluster.workload_progress import waits_for_first_pod
@@ -47,24 +52,24 @@ class StartProgress(Record):
 
     seconds: int | None
     """Seconds since the pod got its node; None if unknown."""
-    exact: bool
+    is_time_exact: bool
     """Whether the time of the snapshot is known. If not, `seconds` is a lower bound."""
     node_ready: str
     """The status of the node's Ready condition, "Gone" for a deleted node, or "" if unknown."""
-    silent: bool
+    lacks_container_statuses: bool
     """Whether the pod's status has no container statuses at all."""
     container: Container | None
     """The container that fails, or else the init container that runs; None if there is neither."""
     restarts: int
-    error: Reported | None
+    error: ReportedMessage | None
     """The reason why the kubelet cannot start `container`."""
-    setback: Reported | None
+    setup_failure: ReportedMessage | None
     """The event that says why the pod's volumes or its sandbox are still not ready."""
     pulling: bool
     """Whether the kubelet's latest event about images says that it is pulling one."""
     awaits_scheduler: bool
     """Whether a WaitForFirstConsumer claim is never bound, as the pod bypassed the scheduler."""
-    repeated: RepeatedClaim | None
+    repeated_claim: RepeatedClaim | None
     """The repeated claim that explains why the kubelet waits for the pod's volumes."""
 
     @classmethod
@@ -81,26 +86,27 @@ class StartProgress(Record):
         # Once the kubelet works on containers, the volumes and the sandbox are ready.
         sandbox = pod.condition("PodReadyToStartContainers")
         has_sandbox = current is not None or (sandbox is not None and sandbox.status == "True")
-        setback = None if has_sandbox or pod.runs_its_containers else _find_setback(events)
+        setback = None if has_sandbox or pod.all_containers_running else _find_setback(events)
         claim_keys = (f"{pod.namespace}/{claim_name(pod, volume)}" for volume in pod.spec.volumes)
         pull_reasons = [event.reason for event in events if event.reason in ("Pulling", "Pulled")]
         return cls(
             seconds=_seconds_on_node(pod, snapshot, calendar),
-            exact=calendar.known and bool(status.start_time or not snapshot.unknown_fields_of(pod)),
+            is_time_exact=calendar.known
+            and bool(status.start_time or not snapshot.unknown_fields_of(pod)),
             node_ready=node_readiness(pod.spec.node_name, snapshot),
-            silent=not statuses,
+            lacks_container_statuses=not statuses,
             container=_container_named(pod, current.name) if current is not None else None,
             restarts=current.restart_count if current is not None else 0,
             error=_container_error(pod, failing, events) if failing else None,
-            setback=setback,
+            setup_failure=setback,
             pulling=bool(pull_reasons) and pull_reasons[0] == "Pulling",  # the newest is first
             awaits_scheduler=any(_awaits_scheduler(key, snapshot) for key in claim_keys),
-            repeated=None if has_sandbox or pull_reasons else _repeated_claim(pod, setback),
+            repeated_claim=None if has_sandbox or pull_reasons else _repeated_claim(pod, setback),
         )
 
     @property
-    def symptom(self) -> Reported | None:
-        return self.error or self.setback
+    def symptom(self) -> ReportedMessage | None:
+        return self.error or self.setup_failure
 
     @property
     def node_down(self) -> bool:
@@ -111,22 +117,28 @@ class StartProgress(Record):
     def is_starting_normally(self) -> bool:
         """Whether the pod got its node only recently, and nothing shows a problem."""
         faulty = self.error is not None or self.restarts or self.node_down or self.awaits_scheduler
-        lacks_key = self.setback is not None and self.setback.meaning is Meaning.MISSING_KEY
+        lacks_key = (
+            self.setup_failure is not None and self.setup_failure.meaning is Meaning.MISSING_KEY
+        )
         if faulty or lacks_key or self.seconds is None:
             return False
         # These states are normal only at the very start. Pulling an image may take longer.
-        if self.silent or self.setback is not None or self.node_ready == "False":
-            return self.exact and self.seconds < KUBELET_SECONDS
+        if (
+            self.lacks_container_statuses
+            or self.setup_failure is not None
+            or self.node_ready == "False"
+        ):
+            return self.is_time_exact and self.seconds < KUBELET_SECONDS
         return self.seconds < RETRY_SECONDS
 
 
-def unmounted_volumes(event: Reported) -> list[str]:
+def unmounted_volumes(event: ReportedMessage) -> list[str]:
     """Return the volumes for which the kubelet has timed out waiting, if its event lists them."""
     match = re.search(r"unmounted volumes=\[([^\]]*)\]", event.text)
     return match[1].split() if match else []
 
 
-def _repeated_claim(pod: Pod, setback: Reported | None) -> RepeatedClaim | None:
+def _repeated_claim(pod: Pod, setback: ReportedMessage | None) -> RepeatedClaim | None:
     """Return a claim that the pod lists twice, if that explains why it waits for its volumes."""
     if setback is None:  # newer kubelets wait without an event
         is_waiting = pod.condition("PodReadyToStartContainers") and not pod.has_started_container
@@ -151,23 +163,29 @@ def _is_failing(status: ContainerStatus) -> bool:
     return status.state.waiting is not None and status.state.waiting.reason not in IN_PROGRESS
 
 
-def _container_error(pod: Pod, status: ContainerStatus, events: Sequence[Reported]) -> Reported:
+def _container_error(
+    pod: Pod, status: ContainerStatus, events: Sequence[ReportedMessage]
+) -> ReportedMessage:
     """Return why a container waits, from the best matching Failed event or else from its status.
 
     An event is preferred because it has a count and an age, and may have a better message.
     """
     waiting = status.state.waiting or Waiting()
-    from_status = Reported.of(waiting.reason, waiting.message, container_origin(pod, status))
+    from_status = ReportedMessage.of(waiting.reason, waiting.message, container_origin(pod, status))
     is_pull_error = waiting.reason in IMAGE_ERRORS
     # An "echo" is a message that only repeats the reason, such as "Error: ImagePullBackOff".
-    failures = [event for event in events if event.reason == "Failed" and not is_echo(event)]
+    failures = [
+        event
+        for event in events
+        if event.reason == "Failed" and not repeats_container_status(event)
+    ]
     status_names_cause = from_status.meaning if is_pull_error else from_status.text
     if status_names_cause or waiting.reason == "CrashLoopBackOff":
         # Take only an event about the same error.
         failures = [
             event for event in failures if from_status.quote and from_status.quote in event.quote
         ]
-    elif is_pull_error and not is_echo(from_status):
+    elif is_pull_error and not repeats_container_status(from_status):
         # The status has a message of its own. Only an event with a recognized cause says more.
         failures = [event for event in failures if event.meaning]
     if not failures:
@@ -179,7 +197,7 @@ def _container_error(pod: Pod, status: ContainerStatus, events: Sequence[Reporte
 def _running_init_container(pod: Pod) -> ContainerStatus | None:
     """Return the last init container that has started and is not ready. A finished one is ready."""
     initialized = pod.condition("Initialized")
-    if pod.runs_its_containers or (initialized is not None and initialized.status == "True"):
+    if pod.all_containers_running or (initialized is not None and initialized.status == "True"):
         return None
     started = [
         status for status in pod.status.init_container_statuses if status.state.waiting is None
@@ -198,7 +216,9 @@ def _seconds_on_node(pod: Pod, snapshot: Snapshot, calendar: Calendar) -> int | 
     scheduled = pod.condition("PodScheduled")
     since = scheduled.last_transition_time if scheduled is not None else None
     # The offset counts from the time of the snapshot, so it is negative for the past.
-    offset = calendar.seconds(since or pod.status.start_time or pod.metadata.creation_timestamp)
+    offset = calendar.seconds_from_start(
+        since or pod.status.start_time or pod.metadata.creation_timestamp
+    )
     node = snapshot.get(Node, pod.spec.node_name)
     has_heartbeat = node is not None and any(
         condition.last_heartbeat_time for condition in node.status.conditions
@@ -220,13 +240,13 @@ def node_readiness(name: str, snapshot: Snapshot) -> str:
     return node.readiness
 
 
-def _find_setback(events: Sequence[Reported]) -> Reported | None:
+def _find_setback(events: Sequence[ReportedMessage]) -> ReportedMessage | None:
     """Return the event that best explains why the pod's volumes or sandbox are not ready, if any.
 
     `events` are newest first. The kubelet mounts the volumes, creates the sandbox, and then pulls
     images. So an event of a later step shows that the failures of earlier steps are over.
     """
-    failures: list[Reported] = []
+    failures: list[ReportedMessage] = []
     attached = False
     for event in events:
         if event.reason in ("Pulling", "Pulled"):

@@ -7,7 +7,7 @@ misspelt "gp-3".
 
 from collections import Counter
 
-from kschedx.base.similar import closest_names, near_names
+from kschedx.base.similar import closest_names, typos_and_variants
 from kschedx.model.api.storage import (
     NO_PROVISIONER,
     CSINode,
@@ -16,7 +16,7 @@ from kschedx.model.api.storage import (
     StorageClass,
 )
 from kschedx.model.cluster.claims import storage_class_name, volume_class
-from kschedx.model.ecosystem.storage_drivers import MIGRATED, is_csi_name
+from kschedx.model.ecosystem.storage_drivers import MIGRATED_PROVISIONERS, is_csi_name
 from kschedx.model.snapshot.snapshot import Snapshot
 
 
@@ -40,7 +40,7 @@ def driver_of(storage_class: StorageClass, snapshot: Snapshot) -> str:
     the snapshot has CSINode objects.
     """
     name = storage_class.provisioner
-    return MIGRATED.get(name, name) if snapshot.all(CSINode) else name
+    return MIGRATED_PROVISIONERS.get(name, name) if snapshot.all(CSINode) else name
 
 
 def is_static(storage_class: StorageClass) -> bool:
@@ -54,7 +54,7 @@ def is_registered(driver: str, snapshot: Snapshot) -> bool:
     return any(registered.name == driver for node in nodes for registered in node.spec.drivers)
 
 
-def is_absent(storage_class: StorageClass, snapshot: Snapshot) -> bool:
+def lacks_driver(storage_class: StorageClass, snapshot: Snapshot) -> bool:
     """Return whether the class needs a CSI driver that no node has registered.
 
     Return False if the snapshot has no CSINode objects. Every real node has one, so they were not
@@ -69,7 +69,7 @@ def usable_classes(snapshot: Snapshot) -> tuple[str, ...]:
     """Return the names of the classes that can probably create a volume, the most used first."""
     classes = classes_by_use(snapshot)
     return tuple(
-        item.name for item in classes if not is_static(item) and not is_absent(item, snapshot)
+        item.name for item in classes if not is_static(item) and not lacks_driver(item, snapshot)
     )
 
 
@@ -78,14 +78,14 @@ def can_be_provisioned(claim: PersistentVolumeClaim) -> bool:
     return not claim.spec.selector
 
 
-def default_turned_off(claim: PersistentVolumeClaim, snapshot: Snapshot) -> str:
+def disabled_default_class(claim: PersistentVolumeClaim, snapshot: Snapshot) -> str:
     """Return the default class that the claim would get, if it had no `storageClassName: ""`.
 
     An empty name turns dynamic provisioning off, which is often a mistake. Return "" if the claim
     has no empty name, if it seems to be meant for a volume made by hand, or if no default class
     works.
     """
-    if claim.takes_default or storage_class_name(claim) or not snapshot.read(PersistentVolume):
+    if claim.uses_default_class or storage_class_name(claim) or not snapshot.read(PersistentVolume):
         return ""
     # The default class usually makes disks, which several nodes cannot share.
     is_shared = any(mode.endswith("Many") for mode in claim.spec.access_modes)
@@ -103,5 +103,5 @@ def class_in_place_of(missing: str, snapshot: Snapshot) -> str:
     That is a usable class with a similar name, or else the most used one.
     """
     usable = usable_classes(snapshot)
-    similar = near_names(missing, usable) or closest_names(missing, usable)
+    similar = typos_and_variants(missing, usable) or closest_names(missing, usable)
     return next(iter(similar or usable), "")

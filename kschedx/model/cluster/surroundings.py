@@ -24,12 +24,12 @@ from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.claims import bound_volumes, claim_name, storage_class_name
 from kschedx.model.cluster.clock import age_of, format_roughly
 from kschedx.model.cluster.events import (
-    Reported,
+    ReportedMessage,
     events_of,
-    group_failures,
-    is_echo,
     is_refuted,
     latest_event,
+    node_group_failures,
+    repeats_container_status,
 )
 from kschedx.model.cluster.health import Fault, condition_fault, fault_of, missing_machines
 from kschedx.model.cluster.names import object_name
@@ -112,7 +112,7 @@ class _Ranked(NamedTuple):
     statement: Statement
 
 
-def own_objects(item: Object, snapshot: Snapshot) -> list[Object]:
+def related_objects(item: Object, snapshot: Snapshot) -> list[Object]:
     """Return a pod or a workload with its ReplicaSets, its claims, its owners and its node."""
     objects = [item, *(replica_sets_of(snapshot, item) if isinstance(item, Workload) else ())]
     if isinstance(item, Pod):
@@ -125,7 +125,7 @@ def own_objects(item: Object, snapshot: Snapshot) -> list[Object]:
     return [*objects, node] if node else objects
 
 
-def present_warnings(item: Object, cluster: ClusterView) -> Iterator[Reported]:
+def present_warnings(item: Object, cluster: ClusterView) -> Iterator[ReportedMessage]:
     """Yield the object's Warning events that still apply, without repetitions, the newest first."""
     seen = set()
     for event in events_of(cluster.snapshot, item):
@@ -144,7 +144,9 @@ def has_unknown_event(pod: Pod, cluster: ClusterView) -> bool:
     )
 
 
-def _is_unknown_event(event: Reported, cluster: ClusterView, routine: Collection[str]) -> bool:
+def _is_unknown_event(
+    event: ReportedMessage, cluster: ClusterView, routine: Collection[str]
+) -> bool:
     """Return whether a Normal event is recent, and is neither routine nor about a success."""
     if event.warning or event.reason in routine or _SUCCESS.search(event.reason):
         return False
@@ -153,16 +155,20 @@ def _is_unknown_event(event: Reported, cluster: ClusterView, routine: Collection
     return not event.is_stale(cluster.calendar)
 
 
-def _repetition_key(event: Reported) -> tuple[str, str]:
+def _repetition_key(event: ReportedMessage) -> tuple[str, str]:
     """Return a key that is equal for all repetitions of an event."""
     if event.reason == _FAILED_SCALE_UP:
         return event.reason, str(event.meaning)
     return event.reason, _VARYING_PARTS.sub("", event.text)
 
 
-def _is_outdated_or_redundant(event: Reported, item: Object, cluster: ClusterView) -> bool:
+def _is_outdated_or_redundant(event: ReportedMessage, item: Object, cluster: ClusterView) -> bool:
     """Return whether a Warning is older than the object's present state, or only repeats it."""
-    if _is_scheduling_failure(event) or is_echo(event) or event.is_stale(cluster.calendar):
+    if (
+        _is_scheduling_failure(event)
+        or repeats_container_status(event)
+        or event.is_stale(cluster.calendar)
+    ):
         return True
     if is_refuted(event, item, cluster.snapshot):  # the "missing" ConfigMap is in the input
         return True
@@ -187,16 +193,16 @@ def _is_outdated_or_redundant(event: Reported, item: Object, cluster: ClusterVie
     return bool(event.phrases) and event.phrases in errors
 
 
-def _is_scheduling_failure(event: Reported) -> bool:
+def _is_scheduling_failure(event: ReportedMessage) -> bool:
     """Return whether the event is the scheduler's FailedScheduling. Karpenter sends some too."""
     return event.reason == "FailedScheduling" and event.component not in KARPENTER_COMPONENTS
 
 
-def warning_fault(event: Reported, cluster: ClusterView) -> Fault:
+def warning_fault(event: ReportedMessage, cluster: ClusterView) -> Fault:
     """Word an event as a `Fault` of its object: "has the Warning FailedMount 5 times, ..."."""
     event_type = "Warning" if event.warning else "event"
     state = f"has the {event_type} {event.reason}"
-    detail = f"has the {event_type} {event.occurrences(cluster.calendar)}{event.with_words}"
+    detail = f"has the {event_type} {event.occurrences(cluster.calendar)}{event.quote_suffix}"
     return Fault(state, detail, event.source)
 
 
@@ -212,7 +218,7 @@ class Surroundings(Record, dict=True):
     """The events and fields that the answer quotes already."""
     codes: Collection[str]
     """The codes of the answer's diagnoses."""
-    named: Collection[str]
+    named_workloads: Collection[str]
     """The workloads that the answer names already, as "namespace/name"."""
     siblings: Sequence[Pod] = ()
     """The other Pending pods of the workload."""
@@ -224,7 +230,9 @@ class Surroundings(Record, dict=True):
         """
         snapshot = self.cluster.snapshot
         # The key is the id, so that an object that belongs to several items is taken once.
-        related = {id(other): other for item in self.items for other in own_objects(item, snapshot)}
+        related = {
+            id(other): other for item in self.items for other in related_objects(item, snapshot)
+        }
         ranked = [report for item in related.values() for report in self._object_reports(item)]
         ranked += (*self._sibling_reports(), *self._autoscaler_reports())
         if not only_own:
@@ -255,11 +263,13 @@ class Surroundings(Record, dict=True):
     def _quoted_messages(self) -> set[str]:
         """The messages that the answer quotes. Other objects may report the same message."""
         snapshot = self.cluster.snapshot
-        related = (other for item in self.items for other in own_objects(item, snapshot))
-        reports: list[Reported] = []
+        related = (other for item in self.items for other in related_objects(item, snapshot))
+        reports: list[ReportedMessage] = []
         for item in (*related, *self.siblings):
             reports += events_of(snapshot, item)
-            reports += (Reported.of_condition(item, condition) for condition in conditions_of(item))
+            reports += (
+                ReportedMessage.of_condition(item, condition) for condition in conditions_of(item)
+            )
         return {report.quote for report in reports if report.source in self.quoted} - {""}
 
     @cached_property
@@ -338,7 +348,7 @@ class Surroundings(Record, dict=True):
                     fault = warning_fault(event, self.cluster)
                     yield _Ranked(_OWN - 1, fault.statement(self._sentence_subject(pod)))
 
-    def _repeats_answer(self, event: Reported) -> bool:
+    def _repeats_answer(self, event: ReportedMessage) -> bool:
         """Return whether a Warning says what the diagnosis says."""
         if event.quote in self._quoted_messages:
             return True
@@ -382,7 +392,7 @@ class Surroundings(Record, dict=True):
                 continue
             if event.reason == "NodeNotReady" and self._says_node_is_down:
                 continue
-            fault = warning_fault(Reported.of_event(event), cluster)
+            fault = warning_fault(ReportedMessage.of_event(event), cluster)
             if subject.name in self.nodes or subject.name not in cluster.nodes:
                 yield _Ranked(_MIN_SHOWN, fault.statement(f"Node {subject.name}"))
 
@@ -409,7 +419,7 @@ class Surroundings(Record, dict=True):
         if not isinstance(pod, Pod) or pod.spec.node_name:
             return
         cluster = self.cluster
-        failures = group_failures(cluster.snapshot)
+        failures = node_group_failures(cluster.snapshot)
         if failures and not failures[0].is_stale(cluster.calendar):
             yield _Ranked(_NODE, failures[0].statement("Cluster Autoscaler", cluster.calendar))
 
@@ -482,7 +492,7 @@ class Surroundings(Record, dict=True):
         own_workload = (
             _workload_key(subject, snapshot) if isinstance(subject, Pod) else key_of(subject)
         )
-        for key in (own_workload, *self.named):
+        for key in (own_workload, *self.named_workloads):
             by_workload.pop(key, None)
         return list(by_workload.values())
 

@@ -14,7 +14,7 @@ from kschedx.base.similar import likely_intended_name
 from kschedx.base.words import noun_and_names
 from kschedx.model.api.node import Taint
 from kschedx.model.api.pod import Pod, Toleration
-from kschedx.model.api.selectors import EXISTS, IN, NodeSelector, node_terms
+from kschedx.model.api.selectors import EXISTS, IN, NodeSelector, parse_node_terms
 from kschedx.model.cluster.new_nodes import permanent_taints
 from kschedx.model.cluster.node_kinds import INCIDENTAL_LABELS
 from kschedx.model.cluster.node_view import NodeView
@@ -40,7 +40,7 @@ class NodeAccess(Record):
     """The nodes that match the pod's node selector and node affinity."""
     tolerated: frozenset[str]
     """The nodes whose permanent taints the pod tolerates, including those without taints."""
-    meant: frozenset[str]
+    targeted_by_toleration: frozenset[str]
     """The nodes with a taint that one of the pod's tolerations names, even if misspelt."""
 
 
@@ -97,7 +97,7 @@ class TargetPools(Record, dict=True):
         allowed = access.selected or frozenset(self.cluster.nodes)
         sibling_nodes = (node for node in self._sibling_nodes() if node in (selected or allowed))
         pools = pools_with(sibling_nodes)
-        pools += pools_with(access.meant & allowed)
+        pools += pools_with(access.targeted_by_toleration & allowed)
         pools += pools_with((selected & access.tolerated) or selected)
         if not selected:
             pools += pools_with(self._device_nodes & allowed)
@@ -184,7 +184,9 @@ def _compute_access(cluster: ClusterView, rules: _Rules) -> NodeAccess:
             tolerated.update(nodes)
         if any(_is_meant_to_tolerate(taint, tolerations, cluster) for taint in taints):
             meant.update(nodes)
-    affinity = RequiredNodeAffinity(labels, None if required is None else node_terms(required))
+    affinity = RequiredNodeAffinity(
+        labels, None if required is None else parse_node_terms(required)
+    )
     matching = (
         names for node, names in _candidate_groups(affinity, cluster) if affinity.matches(node)
     )
@@ -198,8 +200,8 @@ def _candidate_groups(
 
     All nodes of a group match if its example does, so a large cluster needs only a few tests.
     """
-    if affinity.keys is not None:
-        return cluster.group_alike_nodes(affinity.keys)
+    if affinity.label_keys is not None:
+        return cluster.group_alike_nodes(affinity.label_keys)
     if affinity.terms is not None and len(affinity.terms) == 1:  # as in each pod of a DaemonSet
         # Only the one node that the term names can match.
         for field, is_in, name in affinity.terms[0].fields:

@@ -103,7 +103,7 @@ class TemplateDifferences(Record):
         }
         return cls((*added, *generated), removed, may_be_newer, generated)
 
-    def touched_by(self, before: Pod, after: Pod) -> bool:
+    def are_affected_by_edit(self, before: Pod, after: Pod) -> bool:
         """Return whether an edit of the pod changes a rule in which it differs from its template.
 
         `before` and `after` are the pod without and with the edit. Added tolerations do not count.

@@ -1,8 +1,8 @@
 """Tells whether the volume of a PersistentVolumeClaim has never been used, and so holds no data.
 
 If a claim's volume is in the wrong zone for its pod, deleting the claim can unblock the pod. That
-advice is harmless only for an empty volume, so `is_unused` returns False whenever the evidence is
-incomplete.
+advice is harmless only for an empty volume, so `is_volume_unused` returns False whenever the
+evidence is incomplete.
 """
 
 from kschedx.model.api.meta import Object
@@ -10,13 +10,13 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim, VolumeAttachment
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.cluster.claims import volume_of
-from kschedx.model.cluster.ownership import controller_chain, written_spec
+from kschedx.model.cluster.ownership import controller_chain, manifest_pod_spec
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
 
-def is_unused(claim: PersistentVolumeClaim, pod: Pod, cluster: ClusterView) -> bool:
+def is_volume_unused(claim: PersistentVolumeClaim, pod: Pod, cluster: ClusterView) -> bool:
     """Return whether the claim's volume was created empty while `pod` was already waiting."""
     snapshot = cluster.snapshot
     volume = volume_of(key_of(claim), snapshot)
@@ -29,8 +29,8 @@ def is_unused(claim: PersistentVolumeClaim, pod: Pod, cluster: ClusterView) -> b
     real_pod = snapshot.get(Pod, pod.key)  # `pod` may be a simulated replacement
     if real_pod is None or real_pod.spec.node_name or not pod.metadata.uid:
         return False
-    pod_created = cluster.calendar.seconds(real_pod.metadata.creation_timestamp)
-    volume_created = cluster.calendar.seconds(volume.metadata.creation_timestamp)
+    pod_created = cluster.calendar.seconds_from_start(real_pod.metadata.creation_timestamp)
+    volume_created = cluster.calendar.seconds_from_start(volume.metadata.creation_timestamp)
     # A pod that is younger than the volume may have had a predecessor that wrote to it.
     if pod_created is None or volume_created is None or pod_created > volume_created:
         return False
@@ -57,7 +57,7 @@ def _has_other_users(claim: PersistentVolumeClaim, pod: Pod, snapshot: Snapshot)
         for item in snapshot.all(kind).values():
             if item.namespace != pod.namespace or item.metadata.uid in own_uids:
                 continue
-            for volume in written_spec(item).volumes:
+            for volume in manifest_pod_spec(item).volumes:
                 reference = volume.persistent_volume_claim
                 if reference and reference.claim_name == claim.name:
                     return True

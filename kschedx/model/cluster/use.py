@@ -22,7 +22,7 @@ from kschedx.model.cluster.scalers import scaler_of
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.snapshot import Snapshot
 
-MEASURED: Final = (CPU, MEMORY)
+MEASURED_RESOURCES: Final = (CPU, MEMORY)
 """The resources that the metrics API reports."""
 HEADROOM: Final = 2
 """A request is oversized only beyond this multiple of the use."""
@@ -82,7 +82,7 @@ def _real_replicas(pod: Pod, snapshot: Snapshot) -> Sequence[Pod]:
     return pods_of(real_cluster, workload)
 
 
-def is_settled(pod: Pod, cluster: ClusterView) -> bool:
+def is_past_warm_up(pod: Pod, cluster: ClusterView) -> bool:
     """Return whether the pod has metrics from a time when it had been Ready for long enough."""
     sample = cluster.snapshot.get(PodMetrics, pod.key)
     ready = pod.condition("Ready")
@@ -99,13 +99,13 @@ class ContainerUse(Record):
 
     highest: int
     """The highest use in any of the running pods."""
-    witnesses: int
-    """The number of pods that have metrics and are past their warm-up: see `is_settled`."""
+    measured_pods: int
+    """The number of pods that have metrics and are past their warm-up: see `is_past_warm_up`."""
     running: int
     """The number of the workload's pods that have a node."""
     recommended: int
     """The most that a VPA thinks the container needs; 0 if there is no recommendation."""
-    bounded_by: str
+    bounding_vpa: str
     """The name of that VPA, if `recommended` can be trusted as an upper bound; else empty."""
     is_autoscaled: bool
     """Whether a VPA sets the request, or an HPA may answer a lower request with more replicas."""
@@ -114,20 +114,21 @@ class ContainerUse(Record):
     def of(cls, pod: Pod, container: str, resource: str, cluster: ClusterView) -> Self | None:
         """Measure a container in all pods of `pod`'s workload; None without usable metrics."""
         snapshot = cluster.snapshot
-        if resource not in MEASURED or not snapshot.all(PodMetrics):
+        if resource not in MEASURED_RESOURCES or not snapshot.all(PodMetrics):
             return None
         workload = template_owner(pod, snapshot)
         running = running_replicas(pod, snapshot)
         uses = {replica.key: use_of(replica, resource, snapshot, container) for replica in running}
         witnesses = sum(
-            uses[replica.key] is not None and is_settled(replica, cluster) for replica in running
+            uses[replica.key] is not None and is_past_warm_up(replica, cluster)
+            for replica in running
         )
         if not witnesses:
             return None
 
         vpa = autoscaler_of(Owner.of(workload) if workload else None, snapshot)
         if vpa is None:  # the pod's annotation may still show that a VPA has changed it
-            is_set_by_vpa = VpaUpdates.of(pod).has_set(pod, container, resource)
+            is_set_by_vpa = VpaUpdates.of(pod).has_set_request(pod, container, resource)
         else:
             is_set_by_vpa = not vpa.is_off and vpa.policy_for(container).controls(resource)
         autoscalers = with_same_target(vpa, snapshot) if vpa else []
@@ -165,7 +166,7 @@ def _highest_recommendation(
         _, max_allowed = autoscaler.policy_for(container).bounds(resource)
         # A VPA cuts its recommendation off at `maxAllowed`, and the real need may then be higher.
         is_capped = 0 < max_allowed <= upper or uncapped > upper
-        if is_capped or (upper and autoscaler.doubts_recommendation):
+        if is_capped or (upper and autoscaler.has_unreliable_recommendation):
             is_trusted = False
         if max(upper, uncapped) > highest:
             highest = max(upper, uncapped)

@@ -2,7 +2,7 @@
 
 A view is a snapshot that is indexed for scheduling: each node with its pods, and the pods that wait
 for a node. kschedx tries many fixes, each of which changes only a few objects, and building a whole
-view for each would be slow. `ViewChanges.to` rebuilds only the nodes that are affected.
+view for each would be slow. `ViewChanges.compare_with` rebuilds only the nodes that are affected.
 """
 
 from collections.abc import Iterator, Mapping
@@ -34,7 +34,9 @@ class ViewChanges(Record, dict=True):
     waiting: dict[str, PodView]
     order: KeyOrder = field(default_factory=KeyOrder)
 
-    def to(self, other: Snapshot) -> tuple[dict[str, NodeView | None], dict[str, PodView]]:
+    def compare_with(
+        self, other: Snapshot
+    ) -> tuple[dict[str, NodeView | None], dict[str, PodView]]:
         """Return the nodes that differ in `other`, and all pods that wait for a node in `other`.
 
         The first result maps a node's name to its new view, or to None if the node is gone.

@@ -22,14 +22,14 @@ from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.selectors import Selector, shared
+from kschedx.model.api.selectors import Selector, intern_selector
 from kschedx.model.cluster.accounting import Accounting
 from kschedx.model.cluster.affinity import (
     AffinityTerm,
     AffinityTerms,
     required_anti_terms,
 )
-from kschedx.model.cluster.clock import Calendar, latest_time
+from kschedx.model.cluster.clock import Calendar, calendar_at_latest_time
 from kschedx.model.cluster.device_claims import release_devices, with_claims
 from kschedx.model.cluster.indexes import (
     NodeIndex,
@@ -37,7 +37,7 @@ from kschedx.model.cluster.indexes import (
     SharedIndexes,
     has_free,
     lowest_priority,
-    new_places,
+    new_slot_cache,
     scoring_labels,
     taints_and_labels,
 )
@@ -104,7 +104,7 @@ class ClusterView:
         """
         if snapshot is self.snapshot:
             return self
-        changed_nodes, waiting = self._changes.to(snapshot)
+        changed_nodes, waiting = self._changes.compare_with(snapshot)
         return self._replace_nodes(changed_nodes, waiting).with_snapshot(snapshot)
 
     @cached_property
@@ -127,7 +127,7 @@ class ClusterView:
 
         If the snapshot does not record that time, its newest timestamp is used.
         """
-        return latest_time(self.snapshot)
+        return calendar_at_latest_time(self.snapshot)
 
     @cached_property
     def terminating(self) -> tuple[PodView, ...]:
@@ -163,7 +163,7 @@ class ClusterView:
         """Return the nodes that have these amounts to spare, in the order of `nodes`."""
         needs = tuple([(name, need) for name, need in amounts.items() if need > 0])
         names = self.grouped(has_free, needs).get(True, ())
-        return [self.nodes[name] for name in self.in_order(names)]
+        return [self.nodes[name] for name in self.sort_node_names(names)]
 
     def group_alike_nodes(
         self, labels: Iterable[str] = ()
@@ -192,12 +192,12 @@ class ClusterView:
 
         `compute` may read Node objects, and the bound pods of `namespace`.
         """
-        # `new_places()` makes a bounded cache. The function itself serves as that cache's key.
-        if new_places not in self._node_cache:
-            self._node_cache[new_places] = new_places()
+        # `new_slot_cache()` makes a bounded cache. The function itself serves as that cache's key.
+        if new_slot_cache not in self._node_cache:
+            self._node_cache[new_slot_cache] = new_slot_cache()
         pods = self._by_namespace.get(namespace)
         # The entry is a list that is empty at first, and then holds the pods and their result.
-        entry = self._node_cache[new_places]((compute, namespace, key))
+        entry = self._node_cache[new_slot_cache]((compute, namespace, key))
         if not entry or entry[0] is not pods:
             entry[:] = pods, compute(self, namespace, key)
         result: T = entry[1]
@@ -261,12 +261,12 @@ class ClusterView:
         """
         selecting = {pod_terms for _, pod_terms in self.terms_that_may_repel(pod)}
         names = set[str]().union(*(self.nodes_by_anti_affinity[terms] for terms in selecting))
-        for name in self.in_order(names):
+        for name in self.sort_node_names(names):
             node = self.nodes[name]
             pods = node.pods_with_required_anti_affinity
             yield node, [other for other in pods if other.affinity in selecting]
 
-    def in_order(self, names: Collection[str]) -> list[str]:
+    def sort_node_names(self, names: Collection[str]) -> list[str]:
         """Sort these node names in the order of `nodes`, without iterating over all nodes."""
         return self._shared.order.sort(names, self.nodes)
 
@@ -279,7 +279,7 @@ class ClusterView:
 
         Only the nodes whose pods have changed since the last such call are searched again.
         """
-        entry = self._shared.selections((namespace, shared(selector)))
+        entry = self._shared.selections((namespace, intern_selector(selector)))
         last_pods: PodsOnNodes = entry[0] if entry else {}
         last_result: PodsOnNodes = entry[1] if entry else {}
         by_node = self.pods_in_namespace(namespace)
@@ -401,7 +401,7 @@ class ClusterView:
     def with_nodes(self, views: Iterable[NodeView]) -> ClusterView:
         return self._replace_nodes({view.name: view for view in views})
 
-    def with_only(self, views: Collection[NodeView]) -> ClusterView:
+    def with_only_nodes(self, views: Collection[NodeView]) -> ClusterView:
         """Return a cluster view with only these nodes, which must be among those of this view."""
         if len(views) == len(self.nodes):
             return self

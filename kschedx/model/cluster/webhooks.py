@@ -21,7 +21,7 @@ from kschedx.model.api.webhooks import (
 from kschedx.model.cluster.ownership import pods_in_namespace
 from kschedx.model.snapshot.snapshot import Snapshot
 
-CONFIGURATIONS: Final = (MutatingWebhookConfiguration, ValidatingWebhookConfiguration)
+WEBHOOK_CONFIGURATION_KINDS: Final = (MutatingWebhookConfiguration, ValidatingWebhookConfiguration)
 _NAME_LABEL: Final = "kubernetes.io/metadata.name"
 """The label with a namespace's own name, which the API server sets on every namespace."""
 
@@ -62,7 +62,7 @@ def namespace_named(name: str, snapshot: Snapshot) -> Namespace | None:
 
 def selected_namespaces(webhook: Webhook, snapshot: Snapshot) -> Iterator[str]:
     """Yield the namespaces of the snapshot in which the webhook may be asked about new pods."""
-    if not webhook.sees_new_pods:
+    if not webhook.matches_new_pods:
         return
     for name in snapshot.all(Namespace):
         namespace = namespace_named(name, snapshot)
@@ -70,10 +70,10 @@ def selected_namespaces(webhook: Webhook, snapshot: Snapshot) -> Iterator[str]:
             yield name
 
 
-def is_asked(webhook: Webhook, pod: Pod, snapshot: Snapshot) -> bool | None:
+def is_called_for(webhook: Webhook, pod: Pod, snapshot: Snapshot) -> bool | None:
     """Return whether the API server calls the webhook for a new pod; None if that is not known."""
     namespace = namespace_named(pod.namespace, snapshot)
-    if not (webhook.sees_new_pods and webhook.selects(namespace, pod.labels)):
+    if not (webhook.matches_new_pods and webhook.selects(namespace, pod.labels)):
         return False
     needs_unknown_labels = namespace is None and webhook.selects_namespaces
     if needs_unknown_labels or webhook.match_conditions:  # matchConditions are not evaluated here
@@ -88,7 +88,7 @@ def webhooks_of_service(key: str, pod: Pod, snapshot: Snapshot) -> list[Configur
     webhooks = []
     for entry in _webhooks_in(snapshot):
         needs_service = entry.webhook.service == key and entry.webhook.fails_closed
-        if needs_service and is_asked(entry.webhook, pod, snapshot) is not False:
+        if needs_service and is_called_for(entry.webhook, pod, snapshot) is not False:
             webhooks.append(entry)
     return webhooks
 
@@ -121,7 +121,7 @@ def required_webhooks(snapshot: Snapshot) -> list[Webhook]:
     return [
         webhook
         for _, webhook in _webhooks_in(snapshot)
-        if webhook.sees_new_pods and webhook.fails_closed
+        if webhook.matches_new_pods and webhook.fails_closed
     ]
 
 

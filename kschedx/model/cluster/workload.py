@@ -25,7 +25,7 @@ from kschedx.model.api.workloads.job import CronJob, Job
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import PodOwner, Workload
-from kschedx.model.cluster.events import Reported, latest_event
+from kschedx.model.cluster.events import ReportedMessage, latest_event
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.cluster.ownership import (
     Owner,
@@ -39,16 +39,26 @@ from kschedx.model.cluster.ownership import (
 )
 from kschedx.model.cluster.pod_creation import CreationRefusal, NotCreated, creation_refusals
 from kschedx.model.cluster.quotas import QuotaRefusal, next_quota_refusals
-from kschedx.model.cluster.reported_refusals import RECORDED, demands_amounts, lasts, refusal_in
+from kschedx.model.cluster.reported_refusals import (
+    CREATION_REFUSED,
+    quota_demands_amounts,
+    refusal_in,
+    refusal_still_applies,
+)
 from kschedx.model.cluster.revisions import revision_number
-from kschedx.model.cluster.workload_progress import active_pods, is_behind, on_dead_nodes, unready
+from kschedx.model.cluster.workload_progress import (
+    active_pods,
+    is_controller_behind,
+    pods_on_dead_nodes,
+    started_unready_pods,
+)
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.events import FAILED_CREATE
 from kschedx.model.snapshot.kinds import WORKLOADS
 from kschedx.model.snapshot.other_objects import seen_generation
 from kschedx.model.snapshot.snapshot import Snapshot
 
-ENDED: Final = "refusal-ended"
+REFUSAL_ENDED: Final = "refusal-ended"
 """The code for a reported refusal whose cause no longer exists."""
 NO_REPLICA_SET: Final = "replica-set-refused"
 """The code for a workload whose new ReplicaSet the API server has rejected."""
@@ -97,7 +107,7 @@ class WorkloadState(Record):
 
         A reason that kschedx worked out is preferred to the message of a ReplicaFailure condition.
         """
-        return min(self.not_created, key=lambda cause: cause.code == RECORDED, default=None)
+        return min(self.not_created, key=lambda cause: cause.code == CREATION_REFUSED, default=None)
 
 
 def workload_state(snapshot: Snapshot, workload: Workload, server: Release) -> WorkloadState:
@@ -162,12 +172,15 @@ def _current_causes(
     ended = []
     by_message = {cause.message: cause for cause in causes}
     for cause in by_message.values():
-        if cause.report is None or lasts(cause.report, item.namespace, snapshot) is not False:
+        if (
+            cause.report is None
+            or refusal_still_applies(cause.report, item.namespace, snapshot) is not False
+        ):
             remaining.append(cause)
         else:
             refusal = refusal_in(cause.report)
             message = f"its controller reported that {refusal.message}, which is no longer so"
-            ended.append(NotCreated(ENDED, message))
+            ended.append(NotCreated(REFUSAL_ENDED, message))
     is_refused = any(cause.report or isinstance(cause, CreationRefusal) for cause in remaining)
     if ended and not is_refused:
         remaining.append(ended[0])
@@ -208,7 +221,9 @@ def troubled_workloads(
             continue
         pods = by_owner.get(owner, ())
         state = _build_state(snapshot, workload, pods, server)
-        is_deliberate = state.not_created and all(cause.expected for cause in state.not_created)
+        is_deliberate = state.not_created and all(
+            cause.is_deliberate for cause in state.not_created
+        )
         if not is_deliberate:
             yield workload, pods, state
 
@@ -280,17 +295,17 @@ def refused_workloads(snapshot: Snapshot, namespace: str | None) -> list[Workloa
 
 def _may_be_stuck(item: Workload, pods: Sequence[Pod], snapshot: Snapshot) -> bool:
     """Return whether the workload may fail to reach its spec, even if it has enough pods."""
-    if is_behind(item, pods, snapshot):
+    if is_controller_behind(item, pods, snapshot):
         return True
     # A StatefulSet does not replace a pod until the old one is confirmed to be gone.
-    if item.has_ordinals and on_dead_nodes(pods, snapshot):
+    if item.has_ordinals and pods_on_dead_nodes(pods, snapshot):
         return True
     if not isinstance(item, Rollable):
         return False
     if any(_replica_set_failures(snapshot, item)) or _lacks_daemon_pod(snapshot, item, pods):
         return True
     is_changing = item.is_rolling_out or len(pods) > item.desired_pods
-    return is_changing and bool(unready(pods))
+    return is_changing and bool(started_unready_pods(pods))
 
 
 def _desired_pods(snapshot: Snapshot, workload: Workload) -> int:
@@ -334,7 +349,7 @@ def _reasons_not_created(
         yield NotCreated("paused", f"the {workload.kind} is paused")
 
 
-def _is_credible(replayed: NotCreated, report: Reported, *, has_all_fields: bool) -> bool:
+def _is_credible(replayed: NotCreated, report: ReportedMessage, *, has_all_fields: bool) -> bool:
     """Return whether a refusal from a replay on incomplete input is credible beside `report`.
 
     The report comes from the real API server, which has seen all objects. `has_all_fields` says
@@ -348,11 +363,11 @@ def _is_credible(replayed: NotCreated, report: Reported, *, has_all_fields: bool
     # A LimitRange that was not read may fill in the requests that a quota demands. So the two must
     # agree on whether the pod omits an amount, or needs too much.
     omits_amount = not replayed.need
-    return omits_amount == demands_amounts(report)
+    return omits_amount == quota_demands_amounts(report)
 
 
 @cached_for_last
-def finalized_objects(snapshot: Snapshot) -> Mapping[str, Object]:
+def finalizer_holders(snapshot: Snapshot) -> Mapping[str, Object]:
     """Return, for each namespace, an object whose finalizers may block the namespace's deletion.
 
     An object with a third-party finalizer is preferred to one with only those of Kubernetes.
@@ -370,7 +385,7 @@ def _has_third_party_finalizer(item: Object) -> bool:
 def _replica_set_failures(snapshot: Snapshot, workload: Workload) -> Iterator[NotCreated]:
     """Yield a reason if the API server has rejected the workload's new ReplicaSet."""
     reports = [
-        Reported.of_condition(workload, condition)
+        ReportedMessage.of_condition(workload, condition)
         for condition in workload.conditions
         if condition.reason == _REPLICA_SET_ERROR
     ]
@@ -383,10 +398,10 @@ def _replica_set_failures(snapshot: Snapshot, workload: Workload) -> Iterator[No
     if reports:
         # Prefer a report with a message. A condition in a saved snapshot may have none.
         best_report = max(reports, key=lambda report: bool(report.text))
-        yield NotCreated.reported(NO_REPLICA_SET, best_report)
+        yield NotCreated.from_report(NO_REPLICA_SET, best_report)
 
 
-def _created_nothing_since(failure: Reported, children: Iterable[Object]) -> bool:
+def _created_nothing_since(failure: ReportedMessage, children: Iterable[Object]) -> bool:
     """Return whether all `children` of a controller are older than the failure that it reported."""
     return all((item.metadata.creation_timestamp or "") < failure.seen_at for item in children)
 
@@ -450,7 +465,7 @@ def state_of_cron_job(
     # On a CronJob, FailedCreate means that a whole Job was refused.
     event = latest_event(snapshot, cron, FAILED_CREATE)
     if event is not None and _created_nothing_since(event, (job for job, _ in jobs)):
-        cause = NotCreated.reported(RECORDED, event)
+        cause = NotCreated.from_report(CREATION_REFUSED, event)
         state = replace(state, not_created=_current_causes([cause], cron, snapshot))
     return pods, state
 
@@ -492,7 +507,7 @@ def recorded_failures(
     is_rolling_out = sum(bool(replica_set.replicas) for replica_set in replica_sets) > 1
     holders = (*replica_sets, workload) if is_rolling_out else (workload, *replica_sets)
     reports = [
-        Reported.of_condition(holder, condition)
+        ReportedMessage.of_condition(holder, condition)
         for holder in holders
         for condition in holder.conditions
         if condition.type == "ReplicaFailure" and condition.status == "True"
@@ -506,4 +521,4 @@ def recorded_failures(
             if event and (not event.seen_at or event.seen_at >= last_created)
         ]
         reports = current_events or reports
-    return (NotCreated.reported(RECORDED, report) for report in reports)
+    return (NotCreated.from_report(CREATION_REFUSED, report) for report in reports)

@@ -45,13 +45,13 @@ def has_unseen_change(item: Object) -> bool:
     return 0 < seen_generation(item) < item.metadata.generation
 
 
-def is_behind(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> bool:
+def is_controller_behind(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> bool:
     """Return whether the object's controller has not seen it at all, or not its latest change."""
     return has_unseen_change(item) or _was_never_seen(item, pods, snapshot)
 
 
 def is_overdue(item: Object, cluster: ClusterView) -> bool:
-    """Return whether a controller that `is_behind` has had enough time to notice the change."""
+    """Return whether a controller that `is_controller_behind` has had time to see the change."""
     seconds = age_of(changed_at(item, cluster.snapshot), cluster.calendar)
     if seconds is None:
         # Blame only a built-in controller. Many operators do not keep observedGeneration current.
@@ -93,19 +93,19 @@ def active_pods(pods: Iterable[Pod]) -> list[Pod]:
     return [pod for pod in pods if not pod.terminal and not pod.terminating]
 
 
-def unready(pods: Iterable[Pod]) -> list[Pod]:
+def started_unready_pods(pods: Iterable[Pod]) -> list[Pod]:
     """Return the pods that have started and are not Ready, the oldest first."""
     not_ready = (pod for pod in active_pods(pods) if not pod.pending and not pod.ready)
     return sorted(not_ready, key=lambda pod: (pod.metadata.creation_timestamp or "", pod.name))
 
 
-def on_dead_nodes(pods: Iterable[Pod], snapshot: Snapshot) -> list[Pod]:
+def pods_on_dead_nodes(pods: Iterable[Pod], snapshot: Snapshot) -> list[Pod]:
     """Return the pods that have not ended, and whose nodes have stopped reporting."""
     hosts = ((pod, snapshot.get(Node, pod.spec.node_name)) for pod in pods if not pod.terminal)
     return [pod for pod, node in hosts if node is not None and node.readiness == "Unknown"]
 
 
-def outdated(item: Object, pods: Iterable[Pod], snapshot: Snapshot) -> set[str]:
+def outdated_pod_keys(item: Object, pods: Iterable[Pod], snapshot: Snapshot) -> set[str]:
     """Return the keys of a workload's active pods that have one of its older revisions."""
     older = revisions_of(item, snapshot)[1:] if isinstance(item, Workload) else []
     keys = set()
@@ -140,7 +140,7 @@ def why_not_replaced(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> s
         return "a pod has failed, and a Job pauses before its next attempt"
     if not snapshot.read(Pod, item.namespace):
         return "they are not among the objects that were read"
-    if added_manifest(item, pods, snapshot):
+    if added_manifest_file(item, pods, snapshot):
         return "it is only a manifest, whose pods were not simulated"
     if _is_manifest(item, pods, snapshot):
         return "it has no uid, as in a manifest that has not been applied"
@@ -152,14 +152,14 @@ def _is_manifest(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> bool:
     return isinstance(item, Workload) and not (item.metadata.uid or pods or snapshot.as_stored)
 
 
-def added_manifest(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> str:
+def added_manifest_file(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> str:
     """Return the file from which the option `--with` added a new workload; else an empty string."""
     is_added = snapshot.has_what_if_changes and _is_manifest(item, pods, snapshot)
     source = snapshot.sources.get((type(item), key_of(item))) if is_added else None
     return source.file if source else ""
 
 
-def summary_of(item: Object, pods: Sequence[Pod], cluster: ClusterView) -> str:
+def describe_object_state(item: Object, pods: Sequence[Pod], cluster: ClusterView) -> str:
     """Return a clause on the state of any object whose pods have all started.
 
     `pods` are the pods that the object owns, covers or hosts, or that use it.
@@ -169,7 +169,7 @@ def summary_of(item: Object, pods: Sequence[Pod], cluster: ClusterView) -> str:
     if isinstance(item, Workload) and item.has_ended:
         return f"it has ended, and {fault.state}" if fault else "it has ended"
     if isinstance(item, Workload):
-        old_pods = len(outdated(item, pods, cluster.snapshot))
+        old_pods = len(outdated_pod_keys(item, pods, cluster.snapshot))
         wanted = format_count(item.desired_pods, "pod")
         summary = f"it wants {wanted}, and {count} {inflect(count, 'exists', 'exist')}"
         if old_pods:
@@ -179,21 +179,21 @@ def summary_of(item: Object, pods: Sequence[Pod], cluster: ClusterView) -> str:
         return _summarize_claim(item, count, cluster.snapshot)
     if isinstance(item, PodDisruptionBudget):
         disruptions = format_count(item.status.disruptions_allowed, "disruption")
-        return f"it covers {covered_pods(pods)}, and allows {disruptions}"
+        return f"it covers {describe_covered_pods(pods)}, and allows {disruptions}"
     if isinstance(item, Node):
-        state = obstacle_of(item, cluster) or f"has {format_count(count, 'pod')}"
+        state = describe_node_obstacle(item, cluster) or f"has {format_count(count, 'pod')}"
         return f"it {state}"
     return inflect(count, "its only pod runs", f"all its {count} pods run")
 
 
-def covered_pods(pods: Sequence[Pod]) -> str:
+def describe_covered_pods(pods: Sequence[Pod]) -> str:
     """Count the pods of a PodDisruptionBudget, in words such as "3 pods with 1 not Ready"."""
     count = format_count(len(active_pods(pods)), "pod")
-    down = len(unready(pods))
+    down = len(started_unready_pods(pods))
     return f"{count} with {down} not Ready" if down else count
 
 
-def obstacle_of(node: Node, cluster: ClusterView) -> str:
+def describe_node_obstacle(node: Node, cluster: ClusterView) -> str:
     """Return what keeps ordinary pods off a node, such as "is cordoned"; empty if nothing does."""
     if fault := fault_of(node, cluster):
         return fault.detail

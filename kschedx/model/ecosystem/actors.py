@@ -30,7 +30,7 @@ class KnownActor(Record):
     """The program's name in a sentence, such as "the Cilium agent"."""
     pods: str = ""
     """A regular expression for the names and the app labels of the program's workloads."""
-    others: str = ""
+    excluded_pods: str = ""
     """A regular expression for workloads that `pods` matches too, but that are other programs."""
     per_node: bool = True
     """Whether the program has a pod on each node that it serves, unlike a central controller."""
@@ -40,7 +40,7 @@ class KnownActor(Record):
     """The name of the Lease with which its pods elect their leader."""
     components: tuple[str, ...] = ()
     """The source components that the program's events name."""
-    follows_kubernetes: bool = False
+    is_part_of_kubernetes: bool = False
     """Whether the program is a part of Kubernetes, whose Leases are usually in kube-system."""
     remover: str = ""
     """The name of the program that removes the startup taint, if this one does not do so itself."""
@@ -68,7 +68,7 @@ _nvidia: Final = partial(
     KnownActor,
     name="NVIDIA's device plugin",
     pods=r"nvidia.*device-plugin|^nvdp",
-    others="feature-discovery|mps-control",
+    excluded_pods="feature-discovery|mps-control",
     hardware_labels=(
         "nvidia.com/gpu.present",
         "feature.node.kubernetes.io/pci-10de.present",
@@ -91,7 +91,7 @@ KNOWN_ACTORS: Final[Mapping[str, tuple[KnownActor, ...]]] = {
             "kube-scheduler",
             r"^(openshift-)?kube-scheduler\b(?!-guard|-operator)",
             lease="kube-scheduler",
-            follows_kubernetes=True,
+            is_part_of_kubernetes=True,
         ),
     ),
     "pods": (  # the creation of a workload's pods
@@ -100,7 +100,7 @@ KNOWN_ACTORS: Final[Mapping[str, tuple[KnownActor, ...]]] = {
             "kube-controller-manager",
             r"^kube-controller-manager\b(?!-guard|-operator)",
             lease="kube-controller-manager",
-            follows_kubernetes=True,
+            is_part_of_kubernetes=True,
         ),
     ),
     "admission": (  # a queue's decision that a job may start
@@ -119,7 +119,7 @@ KNOWN_ACTORS: Final[Mapping[str, tuple[KnownActor, ...]]] = {
             r"cluster-autoscaler\b(?!-operator)",
             lease="cluster-autoscaler",
             components=("cluster-autoscaler",),
-            follows_kubernetes=True,
+            is_part_of_kubernetes=True,
         ),
     ),
     "volume": (

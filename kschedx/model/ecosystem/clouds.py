@@ -46,13 +46,13 @@ class Cloud(Record):
     name: str
     marks: tuple[str, ...]
     """Prefixes of a provider ID or a label key that identify a node of this cloud."""
-    in_node: _Sources
+    node_sources: _Sources
     """Where a node shows names. The keys are those of its labels and annotations.
 
     Two more keys are "providerID", and "group" for the name of the node's group in Cluster
     Autoscaler's status.
     """
-    in_kubeconfig: _Sources = ()
+    kubeconfig_sources: _Sources = ()
     """Where the kubeconfig shows names.
 
     The keys "cluster", "context" and "user/cluster" stand for the names of those entries. Other
@@ -98,12 +98,12 @@ NEW_POOL: Final = "NEW_POOL"
 AWS: Final = Cloud(
     name="AWS",
     marks=("aws://", "eks.amazonaws.com/", "alpha.eksctl.io/"),
-    in_node=(
+    node_sources=(
         _REGION,
         ("providerID", r"aws:///(?P<region>[a-z-]+-\d+)[^/]*/(?P<instance_id>i-\w+)"),
         ("alpha.eksctl.io/cluster-name", "(?P<cluster_name>.+)"),
     ),
-    in_kubeconfig=(
+    kubeconfig_sources=(
         ("cluster", _ARN),
         ("cluster", r"(?P<cluster_name>[^.]+)\.(?P<region>[^.]+)\.eksctl\.io"),
         ("--cluster-name", "(?P<cluster_name>.+)"),
@@ -157,12 +157,12 @@ AWS: Final = Cloud(
 GOOGLE: Final = Cloud(
     name="Google Cloud",
     marks=("gce://", GKE_POOL),
-    in_node=(
+    node_sources=(
         _REGION,
         ("providerID", r"gce://(?P<project>[^/]+)/(?P<region>[^/]+)-[a-z]/.+"),
         ("group", "https://[^/]+/compute/[^/]+/projects/(?P<project>[^/]+)/.+"),
     ),
-    in_kubeconfig=(("cluster", _GKE_ENTRY), ("context", _GKE_ENTRY)),
+    kubeconfig_sources=(("cluster", _GKE_ENTRY), ("context", _GKE_ENTRY)),
     quotas="gcloud compute regions describe {region} --project {project} --format yaml(quotas)",
     global_quotas="gcloud compute project-info describe --project {project} --format yaml(quotas)",
     lookups=(
@@ -182,7 +182,7 @@ GOOGLE: Final = Cloud(
 AZURE: Final = Cloud(
     name="Azure",
     marks=("azure://", "kubernetes.azure.com/"),
-    in_node=(
+    node_sources=(
         _REGION,
         ("kubernetes.azure.com/cluster", _NODE_RESOURCE_GROUP),
         ("providerID", "azure:///subscriptions/(?P<subscription>[^/]+)/.+"),
@@ -190,7 +190,7 @@ AZURE: Final = Cloud(
         ("group", r"\w+/(?P<vm_size>\w+)"),
         (INSTANCE_TYPE, "(?P<vm_size>.+)"),
     ),
-    in_kubeconfig=(
+    kubeconfig_sources=(
         (
             "user/cluster",
             "cluster(?:User|Admin)_(?P<resource_group>.+)_(?P<cluster_name>.+)/(?P=cluster_name)",
@@ -218,7 +218,7 @@ AZURE: Final = Cloud(
     "--scope /subscriptions/{subscription}/providers/Microsoft.Compute/locations/{region}",
 )
 CLOUDS: Final = (AWS, GOOGLE, AZURE)
-GLOBAL_QUOTA: Final = "_ALL_REGIONS"
+GLOBAL_QUOTA_SUFFIX: Final = "_ALL_REGIONS"
 """The suffix of the names of Google Cloud's global quotas, which no region lists."""
 
 
@@ -383,17 +383,17 @@ def cloud_of(node: Node) -> Cloud | None:
     return None
 
 
-def names_in(texts: Mapping[str, str], sources: _Sources) -> dict[str, str]:
+def extract_names(texts: Mapping[str, str], sources: _Sources) -> dict[str, str]:
     """Return the names, such as the region, that the patterns of `sources` capture in `texts`."""
     names: list[tuple[str, str]] = []
     # In reverse, so that the first source overwrites the others.
     for key, pattern in reversed(sources):
         if match := re.fullmatch(pattern, texts.get(key, "")):
             names += match.groupdict().items()
-    return plain_names(names)
+    return safe_names(names)
 
 
-def plain_names(names: Iterable[tuple[str, str]]) -> dict[str, str]:
+def safe_names(names: Iterable[tuple[str, str]]) -> dict[str, str]:
     """Return the (key, name) pairs as a dict, without names that are unsafe in a command."""
     return {key: name for key, name in names if _PLAIN_NAME.fullmatch(name)}
 

@@ -1,9 +1,9 @@
 """What the best-known operators add to their pods, beyond what the custom resource states.
 
 RabbitMQ's operator, for example, adds an init container with requests of its own. For the kinds in
-`COMPARED`, tests/judges/operators compares the pods that kschedx derives with those of the real
-operator, and names the versions. Only for these kinds does a fix print a ready `kubectl patch`. All
-fields are given as paths below the resource's `spec`.
+`COMPARED_OPERATORS`, tests/judges/operators compares the pods that kschedx derives with those of
+the real operator, and names the versions. Only for these kinds does a fix print a ready
+`kubectl patch`. All fields are given as paths below the resource's `spec`.
 """
 
 from collections.abc import Mapping
@@ -27,7 +27,7 @@ POD_PATCH: Final = "cnpg.io/podPatch"
 """The annotation with a JSON patch that CloudNativePG applies to its pods."""
 
 
-class Helper(Record):
+class HelperContainer(Record):
     """A container that an operator adds to the pods."""
 
     name: str
@@ -45,10 +45,10 @@ class Helper(Record):
     """The field whose resources, if it is set, replace the container's default `requests`."""
 
 
-class Additions(Record):
+class OperatorAdditions(Record):
     """What an operator puts into its pods, besides what it copies from the resource."""
 
-    helpers: tuple[Helper, ...] = ()
+    helpers: tuple[HelperContainer, ...] = ()
     sidecars: tuple[str, ...] = ()
     """The names of added containers whose requests come from the operator's own configuration."""
     requests: Mapping[str, str] = field(default_factory=dict)
@@ -97,24 +97,24 @@ def _requests(cpu: str, memory: str) -> dict[str, str]:
 
 _RELOADERS: Final = ("config-reloader", "init-config-reloader")
 
-COMPARED: Final[Mapping[tuple[str, str], Additions]] = {
-    ("postgresql.cnpg.io", "Cluster"): Additions(
+COMPARED_OPERATORS: Final[Mapping[tuple[str, str], OperatorAdditions]] = {
+    ("postgresql.cnpg.io", "Cluster"): OperatorAdditions(
         unknown=("plugins",), annotations=(POD_PATCH,), jobs={"initdb": False, "join": True}
     ),
-    ("acid.zalan.do", "postgresql"): Additions(
+    ("acid.zalan.do", "postgresql"): OperatorAdditions(
         requests=_requests("100m", "100Mi"),  # as in the operator's default configuration
         for_sidecars=True,
         raises_limits=True,
         unknown=("init_containers", "pod_priority_class_name"),
     ),
-    ("rabbitmq.com", "RabbitmqCluster"): Additions(
-        helpers=(Helper("setup-container", _requests("20m", "64Mi"), is_first=False),),
+    ("rabbitmq.com", "RabbitmqCluster"): OperatorAdditions(
+        helpers=(HelperContainer("setup-container", _requests("20m", "64Mi"), is_first=False),),
         spreads_by="app.kubernetes.io/name",
         overriding=("override.statefulSet.spec.replicas",),
     ),
-    ("monitoring.coreos.com", "Prometheus"): Additions(
+    ("monitoring.coreos.com", "Prometheus"): OperatorAdditions(
         helpers=(
-            Helper(
+            HelperContainer(
                 "thanos-sidecar",
                 group=CONTAINERS,
                 is_first=False,
@@ -126,24 +126,24 @@ COMPARED: Final[Mapping[tuple[str, str], Additions]] = {
         unknown=(f"{SPREAD}/additionalLabelSelectors",),
         overriding=("shardingStrategy.topology",),
     ),
-    ("monitoring.coreos.com", "Alertmanager"): Additions(
+    ("monitoring.coreos.com", "Alertmanager"): OperatorAdditions(
         sidecars=_RELOADERS, requests={"memory": "200Mi"}
     ),
-    ("elasticsearch.k8s.elastic.co", "Elasticsearch"): Additions(
-        helpers=(Helper("elastic-internal-init-filesystem", _requests("100m", "50Mi")),),
+    ("elasticsearch.k8s.elastic.co", "Elasticsearch"): OperatorAdditions(
+        helpers=(HelperContainer("elastic-internal-init-filesystem", _requests("100m", "50Mi")),),
         init_containers_inherit=True,
         avoids_by="elasticsearch.k8s.elastic.co/cluster-name",
         unknown=("monitoring",),
     ),
-    ("ray.io", "RayCluster"): Additions(
+    ("ray.io", "RayCluster"): OperatorAdditions(
         helpers=(
-            Helper(
+            HelperContainer(
                 "wait-gcs-ready",
                 _requests("200m", "256Mi"),
                 is_first=False,
                 part="workerGroupSpecs",
             ),
-            Helper(
+            HelperContainer(
                 "autoscaler",
                 _requests("500m", "512Mi"),
                 group=CONTAINERS,

@@ -177,7 +177,7 @@ DEPLOY_TOOLS: Final = (FLUX_RELEASE, FLUX, ARGO_CD, HELM)
 
 Flux comes before Helm, because Flux also sets Helm's annotations.
 """
-UNKNOWN: Final = DeployTool(
+UNKNOWN_TOOL: Final = DeployTool(
     "",
     "your tool",
     stops_at_conflicts="a server-side apply",
@@ -198,7 +198,7 @@ KUBECTL: Final = DeployTool(
 FORCE_OPTIONS: Final = (options.ARGO_CD_FORCE, options.ARGO_CD_REPLACE, options.FLUX_FORCE)
 """The options with which a tool replaces or recreates an object, instead of patching it."""
 _SAVED_OPTIONS: Final = (
-    *UNKNOWN.keep,
+    *UNKNOWN_TOOL.keep,
     *ARGO_CD_DELETION.keep,
     *FORCE_OPTIONS,
     options.ARGO_CD_PRUNE_LAST,
@@ -208,7 +208,7 @@ _SAVED_OPTIONS: Final = (
 
 
 def deploy_tool_of(item: Object, managers: Collection[str]) -> DeployTool:
-    """Return the tool that deployed an object, or else `UNKNOWN`.
+    """Return the tool that deployed an object, or else `UNKNOWN_TOOL`.
 
     `managers` are the names in the object's managedFields.
     """
@@ -221,7 +221,7 @@ def deploy_tool_of(item: Object, managers: Collection[str]) -> DeployTool:
             return tool
     # Argo CD's older tracking label names no object, so it does not count where it may be a copy.
     may_be_copy = item.metadata.controller is not None or TRACKING_ID in item.metadata.annotations
-    return ARGO_CD if ARGO_CD_INSTANCE in marks and not may_be_copy else UNKNOWN
+    return ARGO_CD if ARGO_CD_INSTANCE in marks and not may_be_copy else UNKNOWN_TOOL
 
 
 def _tracking_id_names(tracking_id: str, item: Object) -> bool:

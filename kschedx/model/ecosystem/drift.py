@@ -21,15 +21,15 @@ class DriftRule(Record, kw_only=True):
 
     noun: str
     """The tool's word for an application, such as "Helm release"."""
-    place: str
+    where_to_change: str
     """The advice on where to make a lasting change. "{}" stands for the application."""
     undoes: str = ""
-    """The text that follows `place` if the tool undoes a patch."""
+    """The text that follows `where_to_change` if the tool undoes a patch."""
     keeps: str = ""
-    """The text that follows `place` if the tool leaves a patch alone for now."""
+    """The text that follows `where_to_change` if the tool leaves a patch alone for now."""
     unknown: str = ""
-    """The text that follows `place` if it is not known what the tool does with a patch."""
-    by_default: bool | None = None
+    """The text after `where_to_change` if it is not known what the tool does with a patch."""
+    undoes_by_default: bool | None = None
     """Whether to assume that the tool undoes a patch if the application is not found.
 
     None means that nothing can be assumed.
@@ -61,10 +61,10 @@ def _corrects_drift(spec: Any) -> bool | None:
 _UNTIL_UPGRADE: Final = ". A patch lasts until its next upgrade"
 _AT_INTERVAL: Final = ", which undoes a patch at its next interval"
 DRIFT_RULES: Final = {
-    HELM.code: DriftRule(noun="Helm release", place="change the values of {}"),
+    HELM.code: DriftRule(noun="Helm release", where_to_change="change the values of {}"),
     FLUX_RELEASE.code: DriftRule(
         noun="Flux HelmRelease",
-        place="change the values of {}",
+        where_to_change="change the values of {}",
         undoes=_AT_INTERVAL,
         keeps=_UNTIL_UPGRADE,
         unknown=", whose drift detection may undo a patch",
@@ -74,17 +74,17 @@ DRIFT_RULES: Final = {
     ),
     FLUX.code: DriftRule(
         noun="Flux Kustomization",
-        place="change it in {}",
+        where_to_change="change it in {}",
         undoes=_AT_INTERVAL,
         keeps=". It is suspended, so a patch lasts until it is resumed",
-        by_default=True,
+        undoes_by_default=True,
         kind="Kustomization.kustomize.toolkit.fluxcd.io",
         read=lambda spec: spec.get("suspend") is not True,
         controller="kustomize-controller",
     ),
     ARGO_CD.code: DriftRule(
         noun="Argo CD application",
-        place="change it in {}",
+        where_to_change="change it in {}",
         undoes=", which undoes a patch at once",
         keeps=". A patch lasts until its next sync",
         unknown=", whose self-heal may undo a patch",
@@ -96,15 +96,15 @@ DRIFT_RULES: Final = {
 }
 """The rule of each tool, by `DeployTool.code`. The texts for Helm are in `ON_CONFLICT`."""
 ON_NEW_FIELD: Final = ". The patch lasts too, as the source does not set this field"
-"""The text that follows `place` if a patch only adds a field that the tool leaves alone."""
+"""The text after `where_to_change` if a patch only adds a field that the tool leaves alone."""
 ON_REMOVAL: Final = ". After only a patch, the next helm upgrade puts the field back"
-"""The text that follows `place` if a patch only removes a field from an object of Helm."""
+"""The text after `where_to_change` if a patch only removes a field from an object of Helm."""
 ON_CONFLICT: Final = {
     True: ". After a patch, helm upgrade may fail unless it has --force-conflicts",
     None: ". After only a patch, the next helm upgrade may undo it or fail",
     False: ". After only a patch, the next helm upgrade may undo it",
 }
-"""The text that follows `place` for other patches of Helm's objects.
+"""The text that follows `where_to_change` for other patches of Helm's objects.
 
 The key is whether Helm applies server-side; None stands for unknown. The texts say "may", because
 Helm restores only the fields that the chart sets, and the stored object does not show which those

@@ -89,7 +89,7 @@ class Injector(NamedTuple):
     """Whether a namespace may have the overriding annotations too."""
     skips_host_network: bool = False
     """Whether pods with `hostNetwork` get no containers, whatever the switches say."""
-    completes: str = ""
+    stub_container: str = ""
     """The name of a container that a template may list in part, to customize it; else empty.
 
     The injector then adds what that container lacks.
@@ -163,7 +163,7 @@ INJECTORS: Final = (
         overrides=_annotations("sidecar.istio.io/proxy", "CPU Memory CPULimit MemoryLimit"),
         override_drops_defaults=True,
         skips_host_network=True,
-        completes="istio-proxy",
+        stub_container="istio-proxy",
         other_names=("istio-validation",),
     ),
     Injector(
@@ -243,7 +243,7 @@ INJECTORS: Final = (
 )
 INJECTOR_OF: Final = {name: injector for injector in INJECTORS for name in injector.container_names}
 """The injector of each well-known container."""
-WITH_NET_ADMIN: Final = frozenset(
+NET_ADMIN_CONTAINERS: Final = frozenset(
     sidecar.name
     for injector in INJECTORS
     for sidecar in injector.sidecars

@@ -144,7 +144,7 @@ The NodePool then still serves the same pods.
 RESTRICTED_DOMAINS: Final = ("karpenter.k8s.aws", "karpenter.sh")
 """Label domains that Karpenter reserves. Users cannot define their own labels in them."""
 
-CORE: Final = frozenset(
+CORE_LABELS: Final = frozenset(
     {
         NODE_POOL,
         CAPACITY_TYPE,
@@ -157,7 +157,7 @@ CORE: Final = frozenset(
     }
 )
 """Well-known labels that all Karpenter providers share."""
-INSTANCE_TYPE_LABELS: Final = CORE.union(
+INSTANCE_TYPE_LABELS: Final = CORE_LABELS.union(
     *(provider.type_labels for provider in PROVIDERS.values())
 ) - {NODE_POOL}
 """Node labels that Karpenter derives from the instance type, such as the GPU count.
@@ -173,7 +173,7 @@ def well_known_labels(group: str) -> frozenset[str]:
     If a NodePool has no requirement for such a label, its nodes may have any value for that label.
     """
     provider = PROVIDERS.get(group, Provider())
-    return CORE | provider.type_labels | provider.other_labels
+    return CORE_LABELS | provider.type_labels | provider.other_labels
 
 
 ALIASES: Final = {
@@ -187,7 +187,7 @@ ALIASES: Final = {
 """Map from alternative label names to the well-known label that each one stands for."""
 
 
-def restricted(label: str) -> bool:
+def is_restricted_label(label: str) -> bool:
     """Return whether pods and NodePools must not use this label."""
     domain = label.rpartition("/")[0]
     if label in well_known_labels(AWS):

@@ -25,11 +25,11 @@ class Integration(Record):
     """Whether Kueue admits each pod on its own, and not all the object's pods together."""
     admits_each_group: bool = False
     """Whether Kueue admits each group of a leader and its workers on its own."""
-    keeps_queue: bool = False
+    has_fixed_queue: bool = False
     """Whether Kueue's webhook refuses a change of the queue once a pod of the object runs."""
-    keeps_size: bool = False
+    has_fixed_size: bool = False
     """Whether the object cannot be changed to run fewer pods at once."""
-    keeps_pods: bool = False
+    has_fixed_pod_shape: bool = False
     """Whether Kueue's webhook refuses a change of those template fields that `pod_shape` has."""
 
 
@@ -37,13 +37,15 @@ INTEGRATIONS: Final = {
     "Job": Integration("batch/job", suspends=True),
     "CronJob": Integration("batch/job"),  # Kueue suspends its Jobs
     "Pod": Integration("pod"),
-    "Deployment": Integration("deployment", admits_each_pod=True, keeps_queue=True),
-    "StatefulSet": Integration("statefulset", keeps_queue=True, keeps_size=True, keeps_pods=True),
+    "Deployment": Integration("deployment", admits_each_pod=True, has_fixed_queue=True),
+    "StatefulSet": Integration(
+        "statefulset", has_fixed_queue=True, has_fixed_size=True, has_fixed_pod_shape=True
+    ),
     "LeaderWorkerSet": Integration(
         "leaderworkerset.x-k8s.io/leaderworkerset",
         admits_each_group=True,
-        keeps_queue=True,
-        keeps_pods=True,
+        has_fixed_queue=True,
+        has_fixed_pod_shape=True,
     ),
 }
 COUNT_FIELDS: Final = {
@@ -65,7 +67,7 @@ COUNT_FIELDS: Final = {
 A pod set is a group of equal pods, such as the workers. In a path, {name} stands for the pod set's
 name, and {role} for the same name as a role of Kubeflow, such as "Worker".
 """
-ROLES: Final = {"ps": "PS"}
+KUBEFLOW_ROLES: Final = {"ps": "PS"}
 """Kubeflow's roles by the name of their pod set, where capitalizing the name is not enough."""
 _SHAPE_FIELDS: Final = fields_with(Trait.IN_KUEUE_SHAPE)
 _UNKNOWN: Final = Integration()

@@ -45,7 +45,7 @@ def _cluster_api_pool_kind(kind: str, owner_pattern: str) -> PoolKind:
         f"{_SIZE_ANNOTATION}-max-size={{maximum}}"
     )
     return PoolKind(
-        cloud=Cloud(name="Cluster API", marks=(), in_node=sources, lookups=lookups),
+        cloud=Cloud(name="Cluster API", marks=(), node_sources=sources, lookups=lookups),
         label="",
         resize=scale,
         maximum=maximum,
@@ -77,7 +77,7 @@ OPENSHIFT: Final = PoolKind(
     cloud=Cloud(
         name="OpenShift",
         marks=(),
-        in_node=(
+        node_sources=(
             _FROM_GROUP_NAME,
             (_OPENSHIFT_MACHINE, f"(?P<namespace>[^/]+)/{_NAME_WITH_SUFFIX}"),
             (_OPENSHIFT_MACHINE, "(?P<namespace>[^/]+)/.+"),

@@ -11,13 +11,13 @@ from typing import Final
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record
 
-OWN_LABEL: Final = "kschedx.io/node-group"
+NODE_GROUP_LABEL: Final = "kschedx.io/node-group"
 """Node label that holds the name of the node's node group.
 
 The name is spelled as in Cluster Autoscaler's status. kschedx adds this label to redacted and
 simulated nodes, because the names of these nodes do not reveal their group.
 """
-PROPOSED_GROUP: Final = "new:"
+PROPOSED_GROUP_PREFIX: Final = "new:"
 """The prefix of the name of a node group that does not exist yet, and that a fix proposes."""
 GKE_POOL: Final = "cloud.google.com/gke-nodepool"
 GROUP_LABELS: Final = (
@@ -58,7 +58,7 @@ OWNER_ANNOTATIONS: Final = (
     "cluster.x-k8s.io/owner-name",
 )
 """Node annotations that name the owner of the node's Machine in the management cluster."""
-IN_NO_GROUP: Final = (
+UNMANAGED_NODE_LABELS: Final = (
     "node-role.kubernetes.io/control-plane",
     "node-role.kubernetes.io/master",
     "karpenter.sh/nodepool",
@@ -111,7 +111,7 @@ NAME_FORMS: Final = (
 If a name has none of these formats, kschedx checks whether it contains the value of a node's group
 label. For example, the name "prod-workers-1" contains the label value "workers".
 """
-SHORTENED_TO: Final = 16
+GKE_POOL_NAME_LENGTH: Final = 16
 """Length to which GKE truncates a pool's name in the names of its machines."""
 
 

@@ -14,11 +14,11 @@ from kschedx.model.ecosystem.event_phrases import Meaning
 from kschedx.model.ecosystem.node_groups import GKE_POOL, GROUP_LABELS, NAME_LABELS
 from kschedx.model.ecosystem.taints import FARGATE
 
-NO_MACHINE: Final = (FARGATE, ("type", "virtual-kubelet"))
+VIRTUAL_NODE_LABELS: Final = (FARGATE, ("type", "virtual-kubelet"))
 """Labels, as (key, value), of Fargate and virtual-kubelet nodes, which are not real machines."""
 VIRTUAL_TAINT: Final = "virtual-kubelet.io/provider"
 """The key of the taint of a virtual-kubelet node."""
-MADE_BY_PROVIDER: Final = (*NO_MACHINE, (FARGATE[0], "auto"))
+MADE_BY_PROVIDER: Final = (*VIRTUAL_NODE_LABELS, (FARGATE[0], "auto"))
 """Labels, as (key, value), of nodes that users cannot add themselves, as in EKS Auto Mode."""
 AUTOPILOT_PREFIX: Final = "gk3-"
 """The start of the node names of GKE Autopilot, where users neither add nor change nodes."""
@@ -142,7 +142,7 @@ MANAGED_LABELS: Final = (
 """Keys of node labels which show that a provider runs the control plane."""
 
 # The rest of this module is about EKS Fargate.
-SCHEDULER: Final = "fargate-scheduler"
+FARGATE_SCHEDULER: Final = "fargate-scheduler"
 """The schedulerName that EKS's own webhook gives to each pod that a Fargate profile matches."""
 EFS_DRIVER: Final = "efs.csi.aws.com"
 """The only storage driver whose volumes Fargate mounts."""
@@ -161,13 +161,13 @@ class Restriction(NamedTuple):
     """The field of the pod's spec that the remedy changes, if kschedx does not read all of it."""
 
 
-FARGATE_MOST: Final = {"cpu": "16", "memory": "119Gi"}
+FARGATE_MAX_REQUESTS: Final = {"cpu": "16", "memory": "119Gi"}
 """The highest requests that a pod on Fargate can have.
 
 They fit the largest size in EKS's user guide, of whose memory the kubelet takes 256 MB.
 """
 _USE_EFS: Final = "create an EFS volume, bind the claim to it, and recreate the pod"
-RESTRICTIONS: Final = {
+FARGATE_RESTRICTIONS: Final = {
     "daemon-set": Restriction("Fargate runs no DaemonSet pods"),
     "gpu": Restriction("Fargate has no GPUs"),
     "host-network": Restriction(
@@ -204,17 +204,19 @@ RESTRICTIONS: Final = {
     ),
     "size": Restriction(
         "it requests more cpu or memory than Fargate's largest size has",
-        "lower its requests to at most {cpu} cpu and {memory} memory".format_map(FARGATE_MOST),
+        "lower its requests to at most {cpu} cpu and {memory} memory".format_map(
+            FARGATE_MAX_REQUESTS
+        ),
         in_template=True,
     ),
     "other": Restriction("Fargate has refused it", "compare the pod's spec with Fargate's message"),
 }
 """The reasons for which Fargate refuses a pod, by a short code."""
-BY_MEANING: Final = {
+RESTRICTION_BY_MEANING: Final = {
     Meaning.FARGATE_UNBOUND: "unbound-claim",
     Meaning.FARGATE_VOLUME: "volume",
     Meaning.FARGATE_PRIVILEGES: "privileges",
     Meaning.FARGATE_PROFILE: "profile",
     Meaning.FARGATE_SIZE: "size",
 }
-"""The key in `RESTRICTIONS` for each known phrase in the events of Fargate's scheduler."""
+"""The key in `FARGATE_RESTRICTIONS` for each known phrase in the events of Fargate's scheduler."""

@@ -212,7 +212,7 @@ class UnsimulatedOperator(Record, kw_only=True):
     """The field that removes the budgets if it is false."""
 
 
-UNSIMULATED: Final[Mapping[str, UnsimulatedOperator]] = {
+UNSIMULATED_OPERATORS: Final[Mapping[str, UnsimulatedOperator]] = {
     "longhorn.io": UnsimulatedOperator(
         lifts="Longhorn lifts it once the node holds no volume's last healthy replica",
         resources="replicas.longhorn.io",

@@ -21,7 +21,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from kschedx.base.record import replace
-from kschedx.model.ecosystem.compared_operators import COMPARED
+from kschedx.model.ecosystem.compared_operators import COMPARED_OPERATORS
 from kschedx.model.ecosystem.operator_roles import ECK_ROLES, STRIMZI_ROLES
 from kschedx.model.ecosystem.operators import (
     DEVICE_SETS,
@@ -66,7 +66,7 @@ def _monitoring_rules(program: str, times: str = "") -> PodRules:
         container=program,
         prefix=f"{program}-{{name}}",
         labels=labels,
-        times=times,
+        multiplied_by=times,
         may_keep_shards=True,
         pod_spec_overrides=True,
     )
@@ -85,7 +85,7 @@ def _ray_rules(kind: str, not_modelled: tuple[str, ...] = ()) -> PodRules:
         replicas={f"{root}workerGroupSpecs": 0},
         at_least=(f"{group}.minReplicas",),
         at_most=f"{group}.maxReplicas",
-        times=f"{group}.numOfHosts",
+        multiplied_by=f"{group}.numOfHosts",
         child=("ray.io", "RayCluster", "(-raycluster)?-[a-z0-9]{5}") if root else None,
         suspended=(*_SUSPENDED, (f"{group}.suspend", True)),
         not_modelled=not_modelled,
@@ -250,8 +250,8 @@ POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = {
             "jobset.sigs.k8s.io/replicatedjob-name": "{part}",
         },
         part_label="jobset.sigs.k8s.io/replicatedjob-name",
-        times="replicatedJobs[NAME].template.spec.parallelism",
-        times_at_most="replicatedJobs[NAME].template.spec.completions",
+        multiplied_by="replicatedJobs[NAME].template.spec.parallelism",
+        multiplier_at_most="replicatedJobs[NAME].template.spec.completions",
         suspended=_SUSPENDED,
         not_modelled=("replicatedJobs[NAME].dependsOn",),
     ),
@@ -286,7 +286,11 @@ POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = {
             required=(None, False),
             in_every_pod=False,
         ),
-        of_part={DEVICE_SETS: _OSDS, "osd": _OSDS_ON_ANY_NODE, STORAGE_NODES: _OSDS_ON_ONE_NODE},
+        rules_by_part={
+            DEVICE_SETS: _OSDS,
+            "osd": _OSDS_ON_ANY_NODE,
+            STORAGE_NODES: _OSDS_ON_ONE_NODE,
+        },
     ),
     ("ceph.rook.io", "CephFilesystem"): replace(
         _ceph_daemon_rules("mds", "rook_file_system"), doubled_by="metadataServer.activeStandby"
@@ -368,7 +372,7 @@ POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = {
 }
 """The rules for each kind whose pods `check` derives, by (API group, kind)."""
 
-DATA_ON_NODE: Final = frozenset({("app", "rook-ceph-mon"), ("app", "rook-ceph-osd")})
+DATA_ON_NODE_LABELS: Final = frozenset({("app", "rook-ceph-mon"), ("app", "rook-ceph-osd")})
 """The labels, as (key, value), of pods that an operator may tie to the node with their data."""
 
 OPERATOR_LABELS: Final = frozenset(
@@ -377,7 +381,7 @@ OPERATOR_LABELS: Final = frozenset(
 """The operators' label keys that have a domain. A redacted snapshot keeps them readable."""
 
 COMPARED_PODS: Final[Mapping[tuple[str, str], tuple[str, ...]]] = {
-    **dict.fromkeys(COMPARED, ()),
+    **dict.fromkeys(COMPARED_OPERATORS, ()),
     ("acid.zalan.do", "postgresql"): ("application=spilo",),
     ("ceph.rook.io", "CephCluster"): ("app=rook-ceph-mon", "app=rook-ceph-mgr"),
     ("ceph.rook.io", "CephFilesystem"): ("app=rook-ceph-mds",),

@@ -57,7 +57,7 @@ ECK_ROLES: Final = RoleLabels(
 
 STRIMZI_ROLES: Final = RoleLabels("strimzi.io/{}-role", ("broker", "controller"))
 
-ROLES: Final = (*ECK_ROLES.roles, *STRIMZI_ROLES.roles)
+KNOWN_ROLES: Final = (*ECK_ROLES.roles, *STRIMZI_ROLES.roles)
 
 
 def only_roles(value: Any) -> Any:
@@ -70,7 +70,7 @@ def only_roles(value: Any) -> Any:
         return {NODE_ROLES: only_roles(_elasticsearch_roles(value))}
     if not isinstance(value, list):
         raise ValueError("not a list of roles")
-    return [role for role in ROLES if role in value]
+    return [role for role in KNOWN_ROLES if role in value]
 
 
 def _elasticsearch_roles(config: Mapping[str, Any]) -> Any:

@@ -19,7 +19,6 @@ from kschedx.model.ecosystem.change_effects import TakesEffect
 from kschedx.model.ecosystem.owner_kind import (
     ANTI_AFFINITY,
     CONTAINERS,
-    COPIED,
     INIT_CONTAINERS,
     LABELS,
     NODE_AFFINITY,
@@ -32,6 +31,7 @@ from kschedx.model.ecosystem.owner_kind import (
     SCHEDULER,
     SELECTOR,
     SPREAD,
+    STANDALONE_POD_FIELDS,
     TOLERATIONS,
     OwnerKind,
     Pause,
@@ -56,7 +56,9 @@ _KSERVE_COMPONENT: Final = {
 """The paths of the settings below one component of a KServe InferenceService."""
 _TEMPLATE_SPEC: Final = "template.spec"
 _REPLICAS_FIELD: Final = {REPLICAS: REPLICAS}
-_LIKE_A_DEPLOYMENT: Final = OwnerKind(_TEMPLATE_SPEC, _REPLICAS_FIELD, then=TakesEffect.BY_ITSELF)
+_LIKE_A_DEPLOYMENT: Final = OwnerKind(
+    _TEMPLATE_SPEC, _REPLICAS_FIELD, takes_effect=TakesEffect.BY_ITSELF
+)
 _RAY_GROUP: Final = "(headGroupSpec or workerGroupSpecs[NAME])"
 _SPARK_ROLE: Final = "(driver or executor)"
 _SUSPEND_FIELD: Final = {"suspend": Scalar.FLAG}
@@ -89,12 +91,12 @@ WORKFLOW_CALLS: Final = ("steps[][]", "dag.tasks[]")
 """The lists in which a template of an Argo Workflow calls other templates."""
 WORKFLOW_CONTAINERS: Final = ("sidecars[name]", "initContainers[name]")
 """The lists in which a template of a Workflow has containers besides its main one."""
-WORKFLOW_UNREAD: Final = ("podSpecPatch", "schedulerName", "podResources", "resourceClaims")
+WORKFLOW_UNMODELLED: Final = ("podSpecPatch", "schedulerName", "podResources", "resourceClaims")
 """The fields of a Workflow or of its templates that affect scheduling, and are not modelled."""
 WORKFLOW_DEFAULTS: Final = tuple(
     f"templateDefaults.{name}"
     for name in (
-        *(*WORKFLOW_UNREAD, SELECTOR, TOLERATIONS, "affinity", PRIORITY_CLASS),
+        *(*WORKFLOW_UNMODELLED, SELECTOR, TOLERATIONS, "affinity", PRIORITY_CLASS),
         *("container.resources", "script.resources", "sidecars", "initContainers"),
     )
 )
@@ -111,8 +113,8 @@ def _ray_kind(resource: str, root: str = "", **settings: Scalar) -> OwnerKind:
         listed=False,
         placeholder=group,
         parts=(f"{root}headGroupSpec", f"{root}workerGroupSpecs[groupName]"),
-        exact={REPLICAS: f"{group}.replicas", LABELS: f"{group}.template.metadata.labels"},
-        settings={
+        exact_paths={REPLICAS: f"{group}.replicas", LABELS: f"{group}.template.metadata.labels"},
+        extra_fields={
             **_SUSPEND_FIELD,
             f"{group}.suspend": Scalar.FLAG,
             **{f"{group}.{name}": Scalar.NUMBER for name in counts},
@@ -126,9 +128,12 @@ def _prometheus_kind(resource: str, short: str, **settings: Scalar) -> OwnerKind
     return OwnerKind(
         fields={**_placement_paths(""), RESOURCES: RESOURCES, **_REPLICAS_FIELD},
         resource=resource,
-        short=(short,),
-        exact={LABELS: "podMetadata.labels", **{name: name for name in COPIED}},
-        settings={**_IMAGE_AND_VERSION, "paused": Scalar.FLAG, **settings},
+        short_names=(short,),
+        exact_paths={
+            LABELS: "podMetadata.labels",
+            **{name: name for name in STANDALONE_POD_FIELDS},
+        },
+        extra_fields={**_IMAGE_AND_VERSION, "paused": Scalar.FLAG, **settings},
         pauses=(Pause("paused"),),
     )
 
@@ -150,11 +155,11 @@ def _ceph_daemon_kind(
     paths = {**_ceph_placement("placement."), **common}
     return OwnerKind(
         fields={setting: f"{root}.{path}" for setting, path in paths.items()},
-        then=TakesEffect.BY_ITSELF,
+        takes_effect=TakesEffect.BY_ITSELF,
         resource=resource,
         listed=False,
-        exact={LABELS: f"{root}.labels"},
-        settings={f"{root}.{path}": scalar for path, scalar in extra_fields.items()},
+        exact_paths={LABELS: f"{root}.labels"},
+        extra_fields={f"{root}.{path}": scalar for path, scalar in extra_fields.items()},
     )
 
 
@@ -165,20 +170,20 @@ def _workflow_kind(resource: str, short: str, root: str = "") -> OwnerKind:
     call_fields = {"template": Scalar.NAME} | dict.fromkeys(
         ("templateRef", "inline", "when"), Scalar.PRESENCE
     )
-    unmodelled_in_workflow = (*WORKFLOW_UNREAD, *WORKFLOW_DEFAULTS, "workflowTemplateRef")
-    unmodelled_in_template = (*WORKFLOW_UNREAD, "containerSet", "dag.target")
+    unmodelled_in_workflow = (*WORKFLOW_UNMODELLED, *WORKFLOW_DEFAULTS, "workflowTemplateRef")
+    unmodelled_in_template = (*WORKFLOW_UNMODELLED, "containerSet", "dag.target")
     return OwnerKind(
         fields={
             **{setting: f"{root}{path}" for setting, path in placement.items()},
             RESOURCES: f"{template}.container.resources or .script.resources",
         },
-        then=TakesEffect.IN_NEW_RUN,
+        takes_effect=TakesEffect.IN_NEW_RUN,
         resource=resource,
-        short=(short,),
+        short_names=(short,),
         listed=False,
         placeholder=template,
         parts=(f"{root}templates[name]",),
-        exact={
+        exact_paths={
             **_placement_paths(f"{template}.", without=(SPREAD,)),
             RESOURCES: f"{template}.container.resources",
         },
@@ -190,7 +195,7 @@ def _workflow_kind(resource: str, short: str, root: str = "") -> OwnerKind:
                 for container in WORKFLOW_CONTAINERS
             },
         },
-        settings={
+        extra_fields={
             **_SUSPEND_FIELD,
             **{f"{root}{name}": Scalar.NAME for name in ("entrypoint", "onExit")},
             **{f"{root}{name}": Scalar.PRESENCE for name in unmodelled_in_workflow},
@@ -206,7 +211,9 @@ def _workflow_kind(resource: str, short: str, root: str = "") -> OwnerKind:
 
 
 OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
-    ("helm.cattle.io", "HelmChart"): OwnerKind(instead="make the change in a copy of its Job"),
+    ("helm.cattle.io", "HelmChart"): OwnerKind(
+        fallback_advice="make the change in a copy of its Job"
+    ),
     ("argoproj.io", "Rollout"): _LIKE_A_DEPLOYMENT,
     ("apps.kruise.io", "CloneSet"): _LIKE_A_DEPLOYMENT,
     ("apps.kruise.io", "StatefulSet"): OwnerKind(_TEMPLATE_SPEC, _REPLICAS_FIELD),
@@ -214,21 +221,21 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         _TEMPLATE_SPEC,
         resource="daemonsets/v1alpha1",
         listed=False,
-        exact={LABELS: "template.metadata.labels"},
+        exact_paths={LABELS: "template.metadata.labels"},
     ),
     ("elasticsearch.k8s.elastic.co", "Elasticsearch"): OwnerKind(
         "nodeSets[NAME].podTemplate.spec",
         {REPLICAS: "nodeSets[NAME].count"},
-        then=TakesEffect.BY_ITSELF,
+        takes_effect=TakesEffect.BY_ITSELF,
         resource="elasticsearches/v1",
         placeholder="nodeSets[NAME]",
         parts=("nodeSets[name]",),
-        short=("es",),
-        exact={
+        short_names=("es",),
+        exact_paths={
             RESOURCES: "nodeSets[NAME].resources",
             LABELS: "nodeSets[NAME].podTemplate.metadata.labels",
         },
-        settings={
+        extra_fields={
             **_IMAGE_AND_VERSION,
             "updateStrategy.changeBudget.maxSurge": Scalar.NUMBER,
             "updateStrategy.changeBudget.maxUnavailable": Scalar.NUMBER,
@@ -249,16 +256,16 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
     ("ray.io", "RayService"): _ray_kind("rayservices/v1", "rayClusterConfig."),
     ("jobset.x-k8s.io", "JobSet"): OwnerKind(
         "replicatedJobs[NAME].template.spec.template.spec",
-        then=TakesEffect.IN_NEW_RUN,
+        takes_effect=TakesEffect.IN_NEW_RUN,
         resource="jobsets/v1alpha2",
         listed=False,
         placeholder="replicatedJobs[NAME]",
         parts=("replicatedJobs[name]",),
-        exact={
+        exact_paths={
             REPLICAS: "replicatedJobs[NAME].replicas",
             LABELS: "replicatedJobs[NAME].template.spec.template.metadata.labels",
         },
-        settings={
+        extra_fields={
             **_SUSPEND_FIELD,
             "replicatedJobs[NAME].dependsOn": Scalar.PRESENCE,
             "replicatedJobs[NAME].template.spec.completions": Scalar.NUMBER,
@@ -270,14 +277,14 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
     ),
     ("serving.knative.dev", "Service"): OwnerKind(
         _TEMPLATE_SPEC,
-        then=TakesEffect.BY_ITSELF,
+        takes_effect=TakesEffect.BY_ITSELF,
         notes=dict.fromkeys(
             PLACEMENT, "Knative accepts a placement rule only with its flag in config-features"
         ),
         resource="services/v1",
-        short=("ksvc",),
+        short_names=("ksvc",),
         listed=False,
-        settings=dict.fromkeys(MIN_SCALE, Scalar.WORD),
+        extra_fields=dict.fromkeys(MIN_SCALE, Scalar.WORD),
     ),
     ("serving.kserve.io", "InferenceService"): OwnerKind(
         fields={
@@ -285,9 +292,9 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
             RESOURCES: "COMPONENT.model.resources",
         },
         legend="where COMPONENT stands for predictor, transformer or explainer",
-        then=TakesEffect.BY_ITSELF,
+        takes_effect=TakesEffect.BY_ITSELF,
         resource="inferenceservices/v1beta1",
-        short=("isvc",),
+        short_names=("isvc",),
         listed=False,
         placeholder="COMPONENT",
         parts=("predictor", "transformer", "explainer"),
@@ -299,7 +306,7 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         {REPLICAS: "maxRunners"},
         resource="autoscalingrunnersets/v1alpha1",
         listed=False,
-        exact={REPLICAS: "minRunners"},
+        exact_paths={REPLICAS: "minRunners"},
     ),
     ("kafka.strimzi.io", "KafkaNodePool"): OwnerKind(
         fields={
@@ -307,27 +314,30 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
             RESOURCES: RESOURCES,
             **_REPLICAS_FIELD,
         },
-        then=TakesEffect.BY_ITSELF,
+        takes_effect=TakesEffect.BY_ITSELF,
         notes=dict.fromkeys(
             PLACEMENT, "a pool with its own template.pod inherits none of the Kafka's"
         ),
         resource="kafkanodepools/v1",
-        short=("knp",),
-        exact={LABELS: "template.pod.metadata.labels", SCHEDULER: f"template.pod.{SCHEDULER}"},
-        settings={"roles": Scalar.ROLES},
+        short_names=("knp",),
+        exact_paths={
+            LABELS: "template.pod.metadata.labels",
+            SCHEDULER: f"template.pod.{SCHEDULER}",
+        },
+        extra_fields={"roles": Scalar.ROLES},
     ),
     ("kafka.strimzi.io", "Kafka"): OwnerKind(
         fields=_placement_paths("kafka.template.pod.", without=(SELECTOR,)),
-        then=TakesEffect.BY_ITSELF,
+        takes_effect=TakesEffect.BY_ITSELF,
         resource="kafkas/v1",
-        short=("k",),
-        exact={
+        short_names=("k",),
+        exact_paths={
             RESOURCES: "kafka.resources",
             REPLICAS: "kafka.replicas",
             LABELS: "kafka.template.pod.metadata.labels",
             SCHEDULER: f"kafka.template.pod.{SCHEDULER}",
         },
-        settings={
+        extra_fields={
             "kafka.image": Scalar.IMAGE,
             "kafka.rack.topologyKey": Scalar.KEY,
             "kafka.version": Scalar.VERSION,
@@ -345,7 +355,7 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
             ANTI_AFFINITY: "affinity.podAntiAffinityType or .additionalPodAntiAffinity",
             REPLICAS: "instances",
         },
-        then=TakesEffect.BY_ITSELF,
+        takes_effect=TakesEffect.BY_ITSELF,
         job_notes={
             "join": "delete its claims too, unless they have data",
             **dict.fromkeys(
@@ -354,12 +364,12 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
             ),
         },
         resource="clusters/v1",
-        exact={
+        exact_paths={
             ANTI_AFFINITY: "affinity.additionalPodAntiAffinity",
             LABELS: "inheritedMetadata.labels",
             SCHEDULER: SCHEDULER,
         },
-        settings={
+        extra_fields={
             "affinity.enablePodAntiAffinity": Scalar.FLAG,
             "affinity.podAntiAffinityType": Scalar.WORD,
             "affinity.topologyKey": Scalar.KEY,
@@ -388,9 +398,13 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         },
         notes={TOLERATIONS: "that list replaces the operator's default toleration, if it has one"},
         resource="postgresqls/v1",
-        short=("pg",),
-        exact={CONTAINERS: "sidecars", INIT_CONTAINERS: INIT_CONTAINERS, SCHEDULER: SCHEDULER},
-        settings={"dockerImage": Scalar.IMAGE},
+        short_names=("pg",),
+        exact_paths={
+            CONTAINERS: "sidecars",
+            INIT_CONTAINERS: INIT_CONTAINERS,
+            SCHEDULER: SCHEDULER,
+        },
+        extra_fields={"dockerImage": Scalar.IMAGE},
     ),
     ("monitoring.coreos.com", "Prometheus"): _prometheus_kind(
         "prometheuses/v1", "prom", shards=Scalar.NUMBER
@@ -407,14 +421,14 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
             **_REPLICAS_FIELD,
         },
         resource="rabbitmqclusters/v1beta1",
-        short=("rmq",),
+        short_names=("rmq",),
         scales_down=False,
-        exact={
+        exact_paths={
             POD_SPEC: "override.statefulSet.spec.template.spec",
             LABELS: "override.statefulSet.spec.template.metadata.labels",
             **dict.fromkeys((SELECTOR, SPREAD, PRIORITY_CLASS), ""),
         },
-        settings={"image": Scalar.IMAGE},
+        extra_fields={"image": Scalar.IMAGE},
         pauses=(Pause("paused", ("rabbitmq.com/pauseReconciliation", "true"), is_label=True),),
     ),
     ("ceph.rook.io", "CephCluster"): OwnerKind(
@@ -424,12 +438,12 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
             PRIORITY_CLASS: "priorityClassNames.DAEMON",
         },
         legend="where DAEMON stands for the type of the pod, such as mon or osd",
-        then=TakesEffect.BY_ITSELF,
+        takes_effect=TakesEffect.BY_ITSELF,
         resource="cephclusters/v1",
         listed=False,
         placeholder="DAEMON",
         parts=("mon", "mgr", "osd", "all", f"{DEVICE_SETS}[name]", f"{STORAGE_NODES}[name]"),
-        exact={REPLICAS: "DAEMON.count"},
+        exact_paths={REPLICAS: "DAEMON.count"},
         other_paths={
             f"{DEVICE_SETS}[name]": {
                 **_ceph_placement("placement."),
@@ -439,7 +453,7 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
             f"{STORAGE_NODES}[name]": {RESOURCES: RESOURCES},
             "": {PRIORITY_CLASS: "priorityClassNames.osd", RESOURCES: "resources.osd"},
         },
-        settings={
+        extra_fields={
             "external.enable": Scalar.FLAG,
             **{f"{daemon}.allowMultiplePerNode": Scalar.FLAG for daemon in ("mon", "mgr")},
             "storage.onlyApplyOSDPlacement": Scalar.FLAG,
@@ -458,19 +472,19 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
             **_placement_paths("(driver or executor).", without=(SPREAD,)),
             RESOURCES: "(driver or executor).coreRequest, .memory or .gpu",
         },
-        then=TakesEffect.BY_RESTARTING,
+        takes_effect=TakesEffect.BY_RESTARTING,
         resource="sparkapplications/v1beta2",
-        short=("sparkapp",),
+        short_names=("sparkapp",),
         listed=False,
         placeholder=_SPARK_ROLE,
         parts=("driver", "executor"),
-        exact={
+        exact_paths={
             RESOURCES: "",
             REPLICAS: f"{_SPARK_ROLE}.instances",
             LABELS: f"{_SPARK_ROLE}.labels",
         },
         other_paths={"": {SELECTOR: SELECTOR}},
-        settings={
+        extra_fields={
             **_SUSPEND_FIELD,
             "batchScheduler": Scalar.PRESENCE,
             f"{_SPARK_ROLE}.coreRequest": Scalar.WORD,
@@ -484,14 +498,14 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
     ),
     ("trainer.kubeflow.org", "TrainJob"): OwnerKind(
         fields={RESOURCES: "trainer.resourcesPerNode", REPLICAS: "trainer.numNodes"},
-        then=TakesEffect.IN_NEW_RUN,
+        takes_effect=TakesEffect.IN_NEW_RUN,
         resource="trainjobs/v1alpha1",
         listed=False,
         other_paths={
             patches: _placement_paths(pod_spec, without=(SPREAD, PRIORITY_CLASS))
             for patches, pod_spec in TRAINER_PATCHES.items()
         },
-        settings={
+        extra_fields={
             **_SUSPEND_FIELD,
             "podTemplateOverrides[].targetJobs[].name": Scalar.NAME,
             "podSpecOverrides[].targetJobs[].name": Scalar.NAME,
@@ -499,12 +513,12 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
     ),
     ("kubevirt.io", "VirtualMachine"): OwnerKind(
         fields={**_placement_paths("template.spec."), RESOURCES: VM_DOMAIN},
-        then=TakesEffect.AFTER_RESTART,
+        takes_effect=TakesEffect.AFTER_RESTART,
         resource="virtualmachines/v1",
-        short=("vm",),
+        short_names=("vm",),
         listed=False,
-        exact={RESOURCES: f"{VM_DOMAIN}.resources", LABELS: "template.metadata.labels"},
-        settings={
+        exact_paths={RESOURCES: f"{VM_DOMAIN}.resources", LABELS: "template.metadata.labels"},
+        extra_fields={
             **dict.fromkeys(VM_CPU_COUNTS, Scalar.NUMBER),
             f"{VM_DOMAIN}.cpu.dedicatedCpuPlacement": Scalar.FLAG,
             f"{VM_DOMAIN}.memory.guest": Scalar.WORD,
@@ -523,8 +537,8 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
             **_placement_paths("podTemplate."),
             RESOURCES: "computeResources, or that of a step",
         },
-        exact=_TEKTON_RESOURCES,
-        then=TakesEffect.IN_NEW_RUN,
+        exact_paths=_TEKTON_RESOURCES,
+        takes_effect=TakesEffect.IN_NEW_RUN,
         resource="taskruns/v1",
         listed=False,
         other_paths={

@@ -24,7 +24,7 @@ INIT_CONTAINERS: Final = "initContainers"
 SCHEDULER: Final = "schedulerName"
 HOST_NETWORK: Final = "hostNetwork"
 
-COPIED: Final = (CONTAINERS, INIT_CONTAINERS, SCHEDULER, HOST_NETWORK)
+STANDALONE_POD_FIELDS: Final = (CONTAINERS, INIT_CONTAINERS, SCHEDULER, HOST_NETWORK)
 """The fields of a pod spec that some resources have on their own, outside an embedded pod spec."""
 
 SELECTOR: Final = "nodeSelector"
@@ -91,16 +91,16 @@ class OwnerKind(Record):
     fields: Mapping[str, str] = field(default_factory=dict)
     """The path of each setting, such as "tolerations", as advice names it to the user.
 
-    The paths are also used to read the resource, unless `exact` has an entry for the setting. They
-    take precedence over `pod_spec`.
+    The paths are also used to read the resource, unless `exact_paths` has an entry for the setting.
+    They take precedence over `pod_spec`.
     """
-    then: TakesEffect = TakesEffect.AFTER_DELETION
+    takes_effect: TakesEffect = TakesEffect.AFTER_DELETION
     """What it takes for an existing Pending pod to get the changed settings."""
     job_notes: Mapping[str, str] = field(default_factory=dict)
     """What the user must do besides deleting a Job of the operator, by the Job's container name."""
     notes: Mapping[str, str] = field(default_factory=dict)
     """For some settings, a note that is shown with a fix that changes the setting."""
-    instead: str = ""
+    fallback_advice: str = ""
     """What the user can do if the kind has no field for any setting of its pods."""
     legend: str = ""
     """A clause that explains a placeholder in the paths of `fields`."""
@@ -109,7 +109,7 @@ class OwnerKind(Record):
 
     It is empty if objects of this kind are not read through this table.
     """
-    short: tuple[str, ...] = ()
+    short_names: tuple[str, ...] = ()
     """Short names that kubectl accepts for the kind."""
     listed: bool = True
     """Whether objects of this kind are listed from a live cluster.
@@ -126,7 +126,7 @@ class OwnerKind(Record):
 
     "nodeSets[name]" means each item of the list `nodeSets`, identified by its field `name`.
     """
-    exact: Mapping[str, str] = field(default_factory=dict)
+    exact_paths: Mapping[str, str] = field(default_factory=dict)
     """The paths to read for settings that `fields` lacks, or describes only in words.
 
     An empty path means that the setting is not read.
@@ -137,7 +137,7 @@ class OwnerKind(Record):
     The places are written like `parts`, and "" is the spec itself. A place that is also in `parts`
     is a set of pods whose fields differ from those of the other sets.
     """
-    settings: Mapping[str, Scalar] = field(default_factory=dict)
+    extra_fields: Mapping[str, Scalar] = field(default_factory=dict)
     """Further fields that a snapshot keeps, such as the update strategy, each with its type.
 
     A field that no attribute of this class names is dropped.
@@ -152,7 +152,7 @@ class OwnerKind(Record):
     @property
     def read_paths(self) -> dict[str, str]:
         """The path from which each setting is read."""
-        paths = {POD_SPEC: self.pod_spec, **self.fields, **self.exact}
+        paths = {POD_SPEC: self.pod_spec, **self.fields, **self.exact_paths}
         return {name: path for name, path in paths.items() if path}
 
     def path_of(self, setting: str) -> str:

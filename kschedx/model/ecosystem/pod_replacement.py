@@ -33,7 +33,7 @@ class Role(Record):
 
     A role without labels gets the pods that match no other role.
     """
-    open_order: bool = False
+    has_unknown_order: bool = False
     """Whether the order within the role is unknown, as it depends on lag or leadership."""
     one_at_a_time: bool = False
     """Whether only one pod of the role may be down at a time.
@@ -149,7 +149,7 @@ class PodReplacement(Record, kw_only=True):
     assumption: str = "the application stays healthy"
     """A clause for the user on what the operator checks before a restart, but no snapshot shows."""
 
-    def guards_off_by(self, annotations: Mapping[str, str]) -> frozenset[Guard]:
+    def guards_disabled_by(self, annotations: Mapping[str, str]) -> frozenset[Guard]:
         """Return the guards that these annotations of a custom resource switch off."""
         value = annotations.get(self.guards_annotation, "") if self.guards_annotation else ""
         names = {name.strip() for name in value.split(",")}
@@ -169,7 +169,7 @@ class PodReplacement(Record, kw_only=True):
         return max((rank for rank, role in enumerate(self.roles) if not role.labels), default=0)
 
 
-UNLISTED: Final = PodReplacement(operator="its operator", highest_first=True)
+UNKNOWN_OPERATOR: Final = PodReplacement(operator="its operator", highest_first=True)
 """What is assumed of an unknown operator: one pod at a time, while all others are Ready."""
 
 ADVANCED_STATEFUL_SET: Final = PodReplacement(
@@ -196,7 +196,7 @@ REPLACEMENTS: Final[Mapping[tuple[str, str], PodReplacement]] = {
     ("postgresql.cnpg.io", "Cluster"): PodReplacement(
         operator="CloudNativePG",
         roles=(
-            Role("replica", open_order=True),
+            Role("replica", has_unknown_order=True),
             Role("primary", (("cnpg.io/instanceRole", "primary"), ("role", "primary"))),
         ),
         highest_first=True,
@@ -210,7 +210,7 @@ REPLACEMENTS: Final[Mapping[tuple[str, str], PodReplacement]] = {
     ("kafka.strimzi.io", "Kafka"): PodReplacement(
         operator="Strimzi",
         roles=(
-            Role("controller", (("strimzi.io/controller-role", "true"),), open_order=True),
+            Role("controller", (("strimzi.io/controller-role", "true"),), has_unknown_order=True),
             Role("broker"),
         ),
         unready_first=True,
@@ -267,7 +267,7 @@ REPLACEMENTS: Final[Mapping[tuple[str, str], PodReplacement]] = {
 }
 """How the pods of a custom resource are replaced, by its (API group, kind)."""
 
-PARTS: Final[Mapping[tuple[str, str], tuple[str, str]]] = {
+PARENT_RESOURCES: Final[Mapping[tuple[str, str], tuple[str, str]]] = {
     ("kafka.strimzi.io", "KafkaNodePool"): ("Kafka", "strimzi.io/cluster"),
 }
 """Custom resources whose pods are replaced as a part of a parent resource of the same API group.
@@ -308,7 +308,7 @@ def replacement_of(group: str, kind: str) -> PodReplacement | None:
     """Return how a custom resource's pods are replaced; None if they are not named pods."""
     if replacement := REPLACEMENTS.get((group, kind)):
         return replacement
-    return None if group in _WITHOUT_NAMED_PODS else UNLISTED
+    return None if group in _WITHOUT_NAMED_PODS else UNKNOWN_OPERATOR
 
 
 class RestartGroup(Record):

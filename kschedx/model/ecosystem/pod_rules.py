@@ -98,12 +98,12 @@ class PodRules(Record):
     """The field that caps the number of pods, such as an autoscaler's maximum."""
     doubled_by: str = ""
     """The flag that gives each pod a standby."""
-    times: str = ""
+    multiplied_by: str = ""
     """The field that multiplies the number of pods, such as Prometheus's shards."""
-    times_at_most: str = ""
-    """The field that caps the factor in `times`."""
+    multiplier_at_most: str = ""
+    """The field that caps the factor in `multiplied_by`."""
     may_keep_shards: bool = False
-    """Whether the operator may keep the pods of removed shards when `times` is lowered."""
+    """Whether the operator may keep the pods of removed shards when `multiplied_by` is lowered."""
     default_resources: Amounts = field(default_factory=dict)
     """The main container's resources if the custom resource states none."""
     adds_container: bool = False
@@ -146,7 +146,7 @@ class PodRules(Record):
     """The other parts whose settings apply unless the set has its own. "" is the spec itself."""
     optional: tuple[str, ...] = ()
     """The sets that have no pods if their field is absent."""
-    of_part: Mapping[str, PodRules] = field(default_factory=dict)
+    rules_by_part: Mapping[str, PodRules] = field(default_factory=dict)
     """The rules of each set that has its own, by its field."""
     child: tuple[str, str, str] | None = None
     """The resource that the operator creates to own the pods, such as a RayJob's RayCluster.

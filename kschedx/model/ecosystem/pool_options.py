@@ -24,21 +24,21 @@ _BUILD_2019: Final = f"{_WINDOWS_BUILD}=10.0.17763"
 _BUILD_2022: Final = f"{_WINDOWS_BUILD}=10.0.20348"
 _BUILD_2025: Final = f"{_WINDOWS_BUILD}=10.0.26100"
 
-OF_CLOUD: Final = lazy_compile(
+CLOUD_LABEL_KEY: Final = lazy_compile(
     r"([^/]+\.)?(eks\.amazonaws\.com|k8s\.aws|google\.com|gke\.io|azure\.com|karpenter\.sh"
     r"|nvidia\.com)/|feature\.node\.kubernetes\.io/"
 )
 """Matches the keys of the labels that a cloud or a node agent sets, and that a pool cannot set."""
-OF_KUBERNETES: Final = lazy_compile(r"([^/]+\.)?(kubernetes|k8s)\.io/")
+KUBERNETES_LABEL_KEY: Final = lazy_compile(r"([^/]+\.)?(kubernetes|k8s)\.io/")
 """Matches the label keys in Kubernetes' own domains, which a cloud may refuse for a pool."""
 
 
 class PoolOption(NamedTuple):
     """One option of the command that creates a pool, and the condition for adding it."""
 
-    marks: tuple[str, ...]
+    applies_to: tuple[str, ...]
     """The option applies if the new nodes need all of these labels ("key=value") and resources."""
-    words: str
+    arguments: str
     """The option with its value. Placeholders such as `{gpus}` are filled in later."""
     note: str = ""
     """A note that is shown to the user with the command; may be empty."""

@@ -23,11 +23,11 @@ from kschedx.model.ecosystem.tool_options import (
     RELOADER_SEARCH,
 )
 
-SWITCHES: Final = tuple(
+RELOADER_BOOLEAN_ANNOTATIONS: Final = tuple(
     option.key for option in (RELOADER_AUTO, RELOADER_SEARCH, *RELOADER_AUTO_FOR.values())
 )
 """The keys of Reloader's annotations on a workload whose value is true or false."""
-LISTS: Final = tuple(
+RELOADER_LIST_ANNOTATIONS: Final = tuple(
     option.key for option in (*RELOADER_PATTERNS.values(), *RELOADER_EXCLUDED.values())
 )
 """The keys of Reloader's annotations whose value is a list of names, separated by commas."""
@@ -45,7 +45,7 @@ class RestartRule(Record):
     """The workload restarts if one of these regular expressions (Go syntax) matches the name."""
 
 
-def is_image(repository: str) -> bool:
+def is_reloader_image(repository: str) -> bool:
     """Return whether an image, given without its tag, is that of Reloader."""
     name = repository.rpartition("/")[2]
     if name in ("reloader", "reloader-fips"):

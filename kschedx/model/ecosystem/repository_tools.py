@@ -7,7 +7,7 @@ of kind has `apiVersion` and `kind`, but is not an object for a cluster.
 
 from typing import Final
 
-BUILT_IMAGES: Final = ("ko://",)
+BUILT_IMAGE_PREFIXES: Final = ("ko://",)
 """The prefixes of image references that a build tool replaces with the image that it pushes."""
 DEPENDENCY_FOLDERS: Final = frozenset({"node_modules", "vendor"})
 """The folders into which package managers copy other projects."""

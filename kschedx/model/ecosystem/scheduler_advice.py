@@ -2,8 +2,8 @@
 
 A Pending pod has a message such as "0/5 nodes are available: 2 Insufficient cpu, 3 node(s) had
 untolerated taint". Where kschedx cannot simulate a fix, it gives the usual advice for these reasons
-from the table `USUAL`. `rank_of` tells which reason matters most: here the CPU, because the pod is
-probably not meant for the tainted nodes.
+from the table `USUAL_ADVICE`. `rank_of` tells which reason matters most: here the CPU, because the
+pod is probably not meant for the tainted nodes.
 """
 
 import re
@@ -36,16 +36,16 @@ TROUBLE_REASON: Final = "|".join((*map(re.escape, TROUBLES), "were not ready|pre
 
 # The ranks of reasons. The lower the rank, the likelier it is that the pod is meant for the nodes
 # with that reason, and so the more the reason matters.
-OWN_NODES: Final = 0
+MEANT_FOR_POD: Final = 0
 """The pod seems to be meant for the nodes, but they lack something, such as free CPU."""
 UNAVAILABLE: Final = 1
 """The nodes are cordoned or unhealthy."""
 EXCLUDED: Final = 2
 """A node selector, a node affinity or a taint keeps the pod off the nodes."""
-NOT_MEANT: Final = 3
+NOT_MEANT_FOR_POD: Final = 3
 """The nodes belong to the control plane, or the pod is tied to other nodes."""
 _RANKS: Final = (
-    (f"{PINNED_REASON}|{CONTROL_PLANE_REASON}", NOT_MEANT),
+    (f"{PINNED_REASON}|{CONTROL_PLANE_REASON}", NOT_MEANT_FOR_POD),
     (f"{CORDON_REASON}|{TROUBLE_REASON}", UNAVAILABLE),
     (rf"{SELECTOR_REASON}|\btaints?\b|NodeTaints", EXCLUDED),
 )
@@ -53,14 +53,14 @@ _RANKS: Final = (
 
 def rank_of(reason: str, nodes: int, total: int) -> int:
     """Return the rank of a reason that rules out `nodes` of a cluster's `total` nodes."""
-    rank = next((rank for pattern, rank in _RANKS if re.search(pattern, reason)), OWN_NODES)
+    rank = next((rank for pattern, rank in _RANKS if re.search(pattern, reason)), MEANT_FOR_POD)
     # If most of the cluster is cordoned or unhealthy, that is likely to be the pod's problem.
     if rank == UNAVAILABLE and 2 * nodes > total:
-        return OWN_NODES
+        return MEANT_FOR_POD
     return rank
 
 
-def against_taint(key: str, node: str) -> str:
+def advice_for_taint(key: str, node: str) -> str:
     """Return advice for a pod that is meant for `node`, but is kept off by the taint with `key`."""
     if key in TROUBLES:
         return TROUBLES[key].remedy.format(nodes=node)
@@ -69,7 +69,7 @@ def against_taint(key: str, node: str) -> str:
     return f"Add a toleration for {key}, if the pod may run on {node}"
 
 
-class Usual(NamedTuple):
+class UsualAdvice(NamedTuple):
     """The usual advice for one reason, with a kubectl command that shows more."""
 
     pattern: str
@@ -91,107 +91,107 @@ _GET_NODE_LABELS: Final = "get nodes --show-labels"
 TOO_LARGE: Final = "Lower the pod's request for {}, or add a larger node"
 """The action if the pod requests more of the resource `{}` than any node has."""
 TOO_LARGE_IF_PINNED: Final = "Lower the pod's request for {}"
-AGAINST_ANTI_AFFINITY: Final = "Add a node, run fewer replicas, or make the anti-affinity preferred"
+ANTI_AFFINITY_ADVICE: Final = "Add a node, run fewer replicas, or make the anti-affinity preferred"
 INSTALL_NETWORK: Final = (
     "Install a network plugin, such as Calico, Cilium or Flannel, if there is none"
 )
 _GET_PODS: Final = "get pods -o wide"
 _FREE_RESOURCES: Final = "the room under Allocated resources"
 _REPLICA_NODES: Final = "the nodes of the replicas"
-USUAL: Final = (
-    Usual(
+USUAL_ADVICE: Final = (
+    UsualAdvice(
         r'claim "(\S+)" not found',
         r"Create the claim \1, or correct its name",
         "get pvc",
         "a similar name",
     ),
-    Usual(
+    UsualAdvice(
         r"unbound|find available persistent volumes",
         "Check that the claim's StorageClass exists, or that a PersistentVolume matches it",
         "describe pvc",
         "the events that say why the claim has no volume",
         only_reads=True,
     ),
-    Usual(
+    UsualAdvice(
         PRE_BIND_REASON,
         "Read the claim's events, and check that its provisioner runs",
         "describe pvc",
         "the provisioner that the claim waits for, or its error",
         only_reads=True,
     ),
-    Usual(
+    UsualAdvice(
         _VOLUME_REASON,
         "Look up the zone or node of the pod's volume, and make a node there available to the pod",
         "describe pv",
         "Node Affinity",
     ),
-    Usual(
+    UsualAdvice(
         r"pod group is not ready",
         "Make room for all pods of the group, or lower its minAvailable",
         "describe podgroups",
         "Min Member, and the events",
     ),
-    Usual(
+    UsualAdvice(
         r"pod affinity rules",
         "Check that the pods which it must run next to are running",
         "get pods --show-labels",
         "the labels that its affinity selects",
     ),
-    Usual(
+    UsualAdvice(
         r"anti-affinity|MatchInterPodAffinity",
-        AGAINST_ANTI_AFFINITY,
+        ANTI_AFFINITY_ADVICE,
         _GET_PODS,
         _REPLICA_NODES,
     ),
-    Usual(
+    UsualAdvice(
         r"missing required label",
         "Check the topologyKey",
         _GET_NODE_LABELS,
         "that key",
         only_reads=True,
     ),
-    Usual(
+    UsualAdvice(
         r"topology spread",
         "Add a node where the fewest replicas run, or raise maxSkew",
         _GET_PODS,
         _REPLICA_NODES,
     ),
-    Usual(
+    UsualAdvice(
         r"Insufficient (\S+/[\w.-]*\w)",
         r"Check that a node has free \1, and that its device plugin runs",
         _DESCRIBE_NODES,
         "that resource under Allocatable",
         only_reads=True,
     ),
-    Usual(
+    UsualAdvice(
         r"Too many pods|Insufficient pods",
         "Add a node, or remove pods that are not needed",
         _DESCRIBE_NODES,
         "Non-terminated Pods",
         "Free a pod slot on the pod's own node, or give the pod a higher priority",
     ),
-    Usual(
+    UsualAdvice(
         r"Insufficient (\S+)",
         r"Lower the pod's request for \1, free some, or add a node",
         _DESCRIBE_NODES,
         _FREE_RESOURCES,
         r"Free \1 on the pod's own node, lower its request, or give it a higher priority",
     ),
-    Usual(
+    UsualAdvice(
         r"free ports",
         "Remove the pod's hostPort, change it, or run fewer replicas",
         "get pods --all-namespaces -o custom-columns=NAME:.metadata.name,PORTS:..hostPort",
         "the pods with the same port",
         "Stop the pod that holds the host port on that node, or change the port",
     ),
-    Usual(
+    UsualAdvice(
         r"max volume count",
         "Add a node, or move pods that have volumes",
         "describe csinodes",
         "the Count of each driver",
     ),
     *(
-        Usual(
+        UsualAdvice(
             re.escape(key),
             trouble.remedy.format(nodes="such a node"),
             _DESCRIBE_NODES,
@@ -199,57 +199,57 @@ USUAL: Final = (
         )
         for key, trouble in TROUBLES.items()
     ),
-    Usual(
+    UsualAdvice(
         TROUBLE_REASON,
         "Read the conditions of the nodes",
         _DESCRIBE_NODES,
         "Conditions",
         only_reads=True,
     ),
-    Usual(
+    UsualAdvice(
         SELECTOR_REASON,
         "Correct the pod's nodeSelector or node affinity, or label a node",
         _GET_NODE_LABELS,
         "the labels that the pod selects",
     ),
-    Usual(
+    UsualAdvice(
         CORDON_REASON,
         "Find out why the node is cordoned, and uncordon it",
         "get nodes",
         "SchedulingDisabled",
     ),
-    Usual(
+    UsualAdvice(
         CONTROL_PLANE_REASON,
         r"Add a worker node, or remove or tolerate the taint \1 if the control plane may run pods",
         "get nodes",
         "a worker that is missing or not Ready",
     ),
-    Usual(
+    UsualAdvice(
         r"taint \{([\w./-]*uninitialized):",
         r"Check that the cloud controller manager runs, which removes the taint \1 from a new node",
         "get pods --all-namespaces",
         "its pods, and whether they are Ready",
     ),
-    Usual(
+    UsualAdvice(
         r"taint \{(?!node\.kubernetes\.io/)(?P<taint>[^\s:]+):",
         r"Add a toleration for \1, if the pod may run on such a node",
         _DESCRIBE_NODES,
         "the value and the effect under Taints",
     ),
-    Usual(
+    UsualAdvice(
         r"taint\(s\)|had taints|PodToleratesNodeTaints",
         "Compare the nodes' taints with the pod's tolerations",
         _DESCRIBE_NODES,
         "Taints",
         only_reads=True,
     ),
-    Usual(
+    UsualAdvice(
         CACHE_REASON,
         "Recreate the pod or restart the scheduler, if this lasts",
         _GET_PODS,
         "whether it has a node by now",
     ),
-    Usual(
+    UsualAdvice(
         r"no nodes available",
         "Add a node, or find out why none has joined",
         "get nodes",

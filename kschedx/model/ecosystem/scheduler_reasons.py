@@ -225,7 +225,7 @@ MEANINGS: Final = (
 Each entry is (pattern, plain wording, what to inspect). The first pattern that matches the whole
 reason is used, and the wording may refer to its groups.
 """
-REWORDED: Final = (
+REWORDED_REASONS: Final = (
     r"had (untolerated )?taint",
     r"didn't match (node selector|Pod's node affinity)",
     r"volume node affinity conflict|didn't match PersistentVolume's node affinity",

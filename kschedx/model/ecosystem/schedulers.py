@@ -54,12 +54,12 @@ SCHEDULERS: Final[dict[str, KubeBased | Independent]] = {
     "runai-scheduler": Independent("runai/queue"),
     "fargate-scheduler": Independent(),
 }
-BY_DOMAIN: Final = {"gke.io": _GKE}
+SCHEDULERS_BY_DOMAIN: Final = {"gke.io": _GKE}
 """Fallback schedulers by domain, for a schedulerName that is not in `SCHEDULERS`.
 
 For example, the entry "gke.io" covers every name of the form "gke.io/NAME".
 """
-UNLISTED: Final = KubeBased(ignored_resources=(*_TOPOLVM_RESOURCES, *_HAMI_RESOURCES))
+UNKNOWN_SCHEDULER: Final = KubeBased(ignored_resources=(*_TOPOLVM_RESOURCES, *_HAMI_RESOURCES))
 """The assumed properties of a scheduler whose name is not in `SCHEDULERS`.
 
 They are used if the scheduler's messages look like those of kube-scheduler.

@@ -16,7 +16,7 @@ from typing import Final, NamedTuple
 from kschedx.model.ecosystem.event_phrases import Meaning
 
 
-class Shows(Enum):
+class CheckKind(Enum):
     """The kinds of check that an `Advice` can offer, named after what the command prints."""
 
     KUBELET_LOG = auto()
@@ -49,7 +49,7 @@ class Advice(NamedTuple):
     action: str
     look_for: str = ""
     """What to look for in the output of the check; empty if the advice has no check."""
-    shows: Shows = Shows.KUBELET_LOG
+    shows: CheckKind = CheckKind.KUBELET_LOG
     """Which check to offer, unless `on_node` is set."""
     change: SpecCorrection | None = None
     """The edit of the pod's spec that carries out the action; None if there is none."""
@@ -68,14 +68,14 @@ AdviceTable = Mapping[Meaning | str | None, Advice]
 The key None stands for any other error.
 """
 
-IN_POD: Final = frozenset(
+POD_SPEC_ERRORS: Final = frozenset(
     (Meaning.NO_SUCH_CONTAINER, Meaning.ABSENT_OR_DENIED, Meaning.NOT_FOUND, "InvalidImageName")
 )
 """The errors that often come from a wrong value in the pod's spec, and not from the cluster.
 
 A rollback may cure such an error just as well as the advice does.
 """
-LASTING: Final[frozenset[Meaning | str]] = frozenset(
+LASTING_ERRORS: Final[frozenset[Meaning | str]] = frozenset(
     (
         "InvalidImageName",
         "ErrImageNeverPull",
@@ -117,14 +117,14 @@ MOUNT_ADVICE: Final[AdviceTable] = {
     Meaning.ATTACHED_ELSEWHERE: Advice(
         "Find the node that has the volume, and stop the pod that uses it there",
         "another pod with that claim",
-        Shows.CLAIM_USERS,
+        CheckKind.CLAIM_USERS,
         note="in a Deployment, the strategy Recreate does that at each rollout",
         harm="interrupts the work of that pod",
     ),
     Meaning.DRIVER_NOT_REGISTERED: Advice(
         "Check that the driver's pod runs on this node",
         _DRIVER_POD,
-        Shows.NODE_PODS,
+        CheckKind.NODE_PODS,
         note="its DaemonSet must select the node and tolerate its taints",
     ),
     Meaning.BAD_HOST_PATH: Advice(
@@ -174,17 +174,17 @@ MOUNT_ADVICE: Final[AdviceTable] = {
         "Run the pod in the disk's zone, with a nodeSelector or a node affinity of the "
         "PersistentVolume",
         "the zone of the disk",
-        Shows.VOLUME,
+        CheckKind.VOLUME,
     ),
     Meaning.BAD_MOUNT_OPTION: Advice(
         "Check mountOptions, such as nfsvers, in the PersistentVolume and its StorageClass",
         "mountOptions",
-        Shows.VOLUME,
+        CheckKind.VOLUME,
     ),
     Meaning.SHARE_MISSING: Advice(
         "Create and export that path on the file server, or correct it in the volume",
         "the server and the path",
-        Shows.VOLUME,
+        CheckKind.VOLUME,
     ),
     Meaning.FS_GROUP: Advice(
         "Remove fsGroup from the pod, if the storage refuses a change of the files' group",
@@ -193,7 +193,7 @@ MOUNT_ADVICE: Final[AdviceTable] = {
     Meaning.BAD_FILE_SYSTEM: Advice(
         "Take a snapshot of the volume, and check its fsType, mount options and file system",
         "fsType and mountOptions",
-        Shows.VOLUME,
+        CheckKind.VOLUME,
     ),
     Meaning.ATTACH_LIMIT: Advice(
         "Lower the CSI driver's volume limit and recreate the pod, if the machine attaches fewer "
@@ -204,22 +204,22 @@ MOUNT_ADVICE: Final[AdviceTable] = {
     Meaning.SHARE_DENIED: Advice(
         "Check that the share exists, and that it admits the node's address and credentials",
         "the server and the share",
-        Shows.VOLUME,
+        CheckKind.VOLUME,
     ),
     Meaning.DENIED: Advice(
         "Check the permissions of the storage driver, and those of the volume or share",
         "the driver, and the Secret that it uses",
-        Shows.VOLUME,
+        CheckKind.VOLUME,
     ),
     Meaning.UNREACHABLE: Advice(
         "Check the driver's pods, and the address, DNS and firewall of the storage",
         _DRIVER_POD,
-        Shows.NODE_PODS,
+        CheckKind.NODE_PODS,
     ),
     None: Advice(
         "Read the log of the kubelet or of the CSI driver on this node",
         _DRIVER_POD,
-        Shows.NODE_PODS,
+        CheckKind.NODE_PODS,
         is_no_fix=True,
     ),
 }
@@ -228,7 +228,7 @@ _PLUGIN_POD: Final = "a pod of the network plugin that is missing or not Ready"
 _CHECK_NETWORK_PLUGIN: Final = Advice(
     "Check that the pod of {plugin} runs on this node, and read its log",
     _PLUGIN_POD,
-    Shows.NODE_PODS,
+    CheckKind.NODE_PODS,
 )
 _NOTE_IF_UNINSTALLED: Final = "if the plugin was uninstalled, remove its file from /etc/cni/net.d"
 RUNTIME_ADVICE: Final[AdviceTable] = {
@@ -248,7 +248,7 @@ RUNTIME_ADVICE: Final[AdviceTable] = {
         "Give the kubelet and the container runtime the same cgroup driver, normally systemd, and "
         "restart them",
         "cgroupDriver",
-        Shows.KUBELET_SETTINGS,
+        CheckKind.KUBELET_SETTINGS,
     ),
     Meaning.NO_SPACE: Advice(
         "Check the disks of the node, and its limits on mounts, cgroups and inotify watches",
@@ -265,12 +265,12 @@ RUNTIME_ADVICE: Final[AdviceTable] = {
         "Create the NetworkAttachmentDefinition, or correct its name and namespace in the pod's "
         "annotation k8s.v1.cni.cncf.io/networks",
         "a similar name",
-        Shows.NETWORKS,
+        CheckKind.NETWORKS,
     ),
     "FailedPrepareDynamicResources": Advice(
         "Check that the device driver's pod runs on this node, and read its log",
         _DRIVER_POD,
-        Shows.NODE_PODS,
+        CheckKind.NODE_PODS,
     ),
 }
 """Advice for the errors of a pod sandbox that are not caused by the network plugin's pod."""
@@ -286,7 +286,7 @@ SANDBOX_ADVICE: Final[AdviceTable] = {
         "Check that Flannel's pod runs on this node, and that the node has a podCIDR in Flannel's "
         "network",
         _PLUGIN_POD,
-        Shows.NODE_PODS,
+        CheckKind.NODE_PODS,
         note=_NOTE_IF_UNINSTALLED,
     ),
     Meaning.NO_PLUGIN_CONFIG: _CHECK_NETWORK_PLUGIN._replace(
@@ -297,14 +297,14 @@ SANDBOX_ADVICE: Final[AdviceTable] = {
     Meaning.DENIED: Advice(
         "Restart the pod of {plugin} on this node, if its token has expired",
         "the name and the age of that pod",
-        Shows.NODE_PODS,
+        CheckKind.NODE_PODS,
         note=_NOTE_IF_UNINSTALLED,
     ),
     Meaning.NETWORK_FAILED: _CHECK_NETWORK_PLUGIN,
     None: Advice(
         "Read the logs of the node's container runtime and network plugin",
         _PLUGIN_POD,
-        Shows.NODE_PODS,
+        CheckKind.NODE_PODS,
         is_no_fix=True,
     ),
 }
@@ -317,7 +317,7 @@ _USE_EXISTING_IMAGE: Final = SpecCorrection("{container}.image", "{image}", "EXI
 _CHECK_ROUTE: Final = Advice(
     "Check the registry's name, and the node's DNS, proxy and route to it",
     "an answer. If you get one, the fault is the node's",
-    Shows.IMAGE,
+    CheckKind.IMAGE,
 )
 PULL_ADVICE: Final[AdviceTable] = {
     "InvalidImageName": Advice(
@@ -339,7 +339,7 @@ PULL_ADVICE: Final[AdviceTable] = {
     Meaning.RATE_LIMITED: Advice(
         "Use a mirror or an account with a higher limit, if the registry limits the pulls",
         "Image pull secrets. Without one, the pulls are anonymous",
-        Shows.PULL_SECRETS,
+        CheckKind.PULL_SECRETS,
     ),
     Meaning.NO_SPACE: Advice(
         "Free space on the node's disk if it is full, or use larger disks",
@@ -349,31 +349,31 @@ PULL_ADVICE: Final[AdviceTable] = {
     Meaning.UNTRUSTED: Advice(
         "Check that the registry has a valid certificate, and that the nodes trust its authority",
         "the same error. Without it, the node lacks the authority",
-        Shows.IMAGE,
+        CheckKind.IMAGE,
     ),
     Meaning.ABSENT_OR_DENIED: Advice(
         "Correct the name of the image, or add a valid imagePullSecret if it is private",
         _IMAGE_MANIFEST,
-        Shows.IMAGE,
+        CheckKind.IMAGE,
         _USE_EXISTING_IMAGE,
     ),
     Meaning.DENIED: Advice(
         "Add a valid imagePullSecret or give the nodes access, if that error is the registry's",
         "a name under Image pull secrets",
-        Shows.PULL_SECRETS,
+        CheckKind.PULL_SECRETS,
     ),
     Meaning.UNREACHABLE: _CHECK_ROUTE,
     Meaning.TIMED_OUT: _CHECK_ROUTE,
     Meaning.NOT_FOUND: Advice(
         "Correct the image's name or tag, or push it, if the registry lacks the image",
         _IMAGE_MANIFEST,
-        Shows.IMAGE,
+        CheckKind.IMAGE,
         _USE_EXISTING_IMAGE,
     ),
     None: Advice(
         "Check the name and tag of the image, its imagePullSecret, and the registry",
         _IMAGE_MANIFEST,
-        Shows.IMAGE,
+        CheckKind.IMAGE,
     ),
 }
 """Advice for the errors with which an image fails to be pulled."""

@@ -7,7 +7,7 @@ installed.
 
 from typing import Final
 
-MIGRATED: Final = {
+MIGRATED_PROVISIONERS: Final = {
     "kubernetes.io/aws-ebs": "ebs.csi.aws.com",
     "kubernetes.io/azure-disk": "disk.csi.azure.com",
     "kubernetes.io/azure-file": "file.csi.azure.com",

@@ -22,7 +22,7 @@ FARGATE_OPT_OUT: Final = (FARGATE[0], "ec2")
 class Trouble(NamedTuple):
     """A problem of a node that Kubernetes or a cloud provider marks with a taint."""
 
-    words: str
+    description: str
     """The node's problem as shown in messages, such as "low on disk space" or "unreachable"."""
     condition: str
     """The type of the node condition behind the taint; empty if there is none."""
@@ -69,7 +69,7 @@ TROUBLES: Final = {
 UNHEALTHY: Final = (*TROUBLES, UNINITIALIZED, "node.kubernetes.io/unschedulable")
 """Keys of the taints that mark a node as cordoned or unhealthy."""
 
-STARTING: Final = ("not-ready", "uninitialized", "/unregistered")
+STARTUP_SUFFIXES: Final = ("not-ready", "uninitialized", "/unregistered")
 """Suffixes, such as "not-ready", that identify the key of a startup taint.
 
 A startup taint keeps pods off a new node until an agent on the node is running and removes it.
@@ -124,7 +124,9 @@ A new node either does not have such a taint, or loses it automatically.
 def is_startup_taint(key: str) -> bool:
     """Return whether a taint with this key keeps pods off a new node until an agent removes it."""
     # Kubernetes' own not-ready taint has such a suffix too, but it marks a problem of the node.
-    return key != NOT_READY and (key.endswith(STARTING) or key.startswith(_STARTING_PREFIXES))
+    return key != NOT_READY and (
+        key.endswith(STARTUP_SUFFIXES) or key.startswith(_STARTING_PREFIXES)
+    )
 
 
 class TaintPurpose(NamedTuple):

@@ -11,14 +11,14 @@ from kschedx.base.words import kind_spellings
 from kschedx.model.ecosystem.operators import OWNER_KINDS
 
 
-class TopByLabel(Record):
+class TopOwnerRule(Record):
     """A rule that uses a pod label to find the custom resource that the pod belongs to.
 
     It is needed where owner references do not lead to that resource. For example, the label
     strimzi.io/pool-name names the pod's KafkaNodePool.
     """
 
-    below: tuple[str, ...]
+    last_owner_kinds: tuple[str, ...]
     """The rule applies if the pod's chain of owner references ends at one of these kinds."""
     label: str
     """The pod label whose value is the name of the top-level owner."""
@@ -26,7 +26,7 @@ class TopByLabel(Record):
     """The API group of the top-level owner."""
     kind: str
     """The kind of the top-level owner."""
-    witness: tuple[str, str] | None = None
+    required_label: tuple[str, str] | None = None
     """A further label, as (key, value), that the pod must have for the rule to apply."""
     same_name: bool = False
     """Whether the top-level owner's name comes from the last owner reference, not from the label.
@@ -36,9 +36,9 @@ class TopByLabel(Record):
 
 
 TOPS_BY_LABEL: Final = (
-    TopByLabel(("StrimziPodSet",), "strimzi.io/pool-name", "kafka.strimzi.io", "KafkaNodePool"),
+    TopOwnerRule(("StrimziPodSet",), "strimzi.io/pool-name", "kafka.strimzi.io", "KafkaNodePool"),
     *(
-        TopByLabel(
+        TopOwnerRule(
             ("StrimziPodSet",),
             "strimzi.io/cluster",
             "kafka.strimzi.io",
@@ -47,35 +47,35 @@ TOPS_BY_LABEL: Final = (
         )
         for kind in ("Kafka", "KafkaConnect", "KafkaMirrorMaker2")
     ),
-    TopByLabel(
+    TopOwnerRule(
         ("StatefulSet",), "cluster-name", "acid.zalan.do", "postgresql", ("application", "spilo")
     ),
-    TopByLabel(
+    TopOwnerRule(
         ("StatefulSet",),
         "elasticsearch.k8s.elastic.co/cluster-name",
         "elasticsearch.k8s.elastic.co",
         "Elasticsearch",
     ),
-    TopByLabel(
+    TopOwnerRule(
         ("Revision",), "serving.kserve.io/inferenceservice", "serving.kserve.io", "InferenceService"
     ),
-    TopByLabel(("Revision",), "serving.knative.dev/service", "serving.knative.dev", "Service"),
-    TopByLabel(
+    TopOwnerRule(("Revision",), "serving.knative.dev/service", "serving.knative.dev", "Service"),
+    TopOwnerRule(
         ("Pod",), "sparkoperator.k8s.io/app-name", "sparkoperator.k8s.io", "SparkApplication"
     ),
-    TopByLabel(
+    TopOwnerRule(
         ("Pod", "StatefulSet"),
         "leaderworkerset.sigs.k8s.io/name",
         "leaderworkerset.x-k8s.io",
         "LeaderWorkerSet",
     ),
-    TopByLabel(
+    TopOwnerRule(
         ("EphemeralRunner",),
         "actions.github.com/scale-set-name",
         "actions.github.com",
         "AutoscalingRunnerSet",
     ),
-    TopByLabel(
+    TopOwnerRule(
         ("VirtualMachineInstance",),
         "vm.kubevirt.io/name",
         "kubevirt.io",
@@ -100,7 +100,11 @@ SHORT_NAMES: Final = {"dc": "deploymentconfig"}
 PUBLIC_OWNERS: Final = frozenset(
     {
         *(word for key in OWNER_KINDS for word in key),
-        *(word for rule in TOPS_BY_LABEL for word in (rule.group, rule.kind, *rule.below)),
+        *(
+            word
+            for rule in TOPS_BY_LABEL
+            for word in (rule.group, rule.kind, *rule.last_owner_kinds)
+        ),
         *(word for group, kinds in OTHER_OWNERS.items() for word in (group, *kinds)),
     }
 )

@@ -50,7 +50,7 @@ class AbsentFiles(Record, dict=True):
         """The text of all scripts and CI configuration, with continued lines joined."""
         texts = []
         with suppress(NotRenderedError):
-            for path in self.tree.below(ROOT, lambda _: True):  # also in hidden folders
+            for path in self.tree.files_below(ROOT, lambda _: True):  # also in hidden folders
                 is_vendored = not DEPENDENCY_FOLDERS.isdisjoint(path.split("/"))
                 if not is_vendored and re.fullmatch(PIPELINE_FILES, path):
                     texts.append(content_of(self.tree, path).decode(errors="replace"))

@@ -14,8 +14,8 @@ from kschedx.base.record import Record, replace
 from kschedx.model.repository.builds import Build, Name
 from kschedx.model.repository.clusters import ClusterBuilds, shown_name
 from kschedx.model.repository.problems import ExcludedError
-from kschedx.model.repository.rendering import Output
-from kschedx.model.repository.repository import Rendered, Repository
+from kschedx.model.repository.rendering import BuildOutput
+from kschedx.model.repository.repository import RenderedRoot, Repository
 from kschedx.model.repository.roots import FOLDER, Root
 from kschedx.model.repository.tree import content_of, parent_folder
 from kschedx.model.snapshot.files.repository_parts import PartState, RepositoryPart
@@ -31,8 +31,8 @@ class _BuildStatus(Record):
     """Whether the build comes from an object of Flux or Argo CD."""
 
 
-def parts_of(
-    repository: Repository, roots: Sequence[Rendered], clusters: Sequence[ClusterBuilds]
+def list_repository_parts(
+    repository: Repository, roots: Sequence[RenderedRoot], clusters: Sequence[ClusterBuilds]
 ) -> list[RepositoryPart]:
     """Return a part for each kustomization, chart, helmfile and declaration, sorted by state.
 
@@ -62,7 +62,9 @@ def parts_of(
         elif path in users_of_file:
             best_user = min(users_of_file[path], key=lambda user: user.state.rank)
             state, reason = _state_if_included_by(best_user)
-        return RepositoryPart(kind, repository.shown(name), repository.shown(path), state, reason)
+        return RepositoryPart(
+            kind, repository.display_path(name), repository.display_path(path), state, reason
+        )
 
     parts = [
         part_for(tool, _part_name(tool, path), path) for path, tool in repository.markers.items()
@@ -70,7 +72,7 @@ def parts_of(
     parts += (status.part for status in statuses if status.is_declared)
     # A file with declarations that no build has rendered is listed under its own path.
     rendered_files = {path for root in roots for path in root.new.declaring_files}
-    for path in repository.declaring:
+    for path in repository.files_with_declarations:
         if path not in rendered_files:
             kinds = declared_kinds(content_of(repository.tree, path))
             parts += (part_for(kind, path, path) for kind in kinds)
@@ -83,16 +85,16 @@ def _part_name(tool: str, path: str) -> str:
 
 
 def _build_statuses(
-    repository: Repository, rendered: Rendered, checked: Collection[tuple[Root, Name]]
+    repository: Repository, rendered: RenderedRoot, checked: Collection[tuple[Root, Name]]
 ) -> Iterator[_BuildStatus]:
     """Yield the status of each build of one root. `checked` has the builds that are checked."""
     new = rendered.new
-    touched = set(rendered.touched())
+    touched = set(rendered.changed_build_names())
     for name, build in new.builds.items():
         display_name = shown_name(repository, name)
-        error = new.outputs.get(name, Output()).error
+        error = new.outputs.get(name, BuildOutput()).error
         name_without_kind = str(display_name).removeprefix(f"{display_name.kind} ")
-        file = repository.shown(build.source.file)
+        file = repository.display_path(build.source.file)
         part = RepositoryPart(display_name.kind, name_without_kind, file, PartState.CHECKED)
         if isinstance(error, ExcludedError):
             part = replace(part, state=PartState.EXCLUDED)

@@ -21,7 +21,13 @@ from kschedx.base.path_patterns import matches
 from kschedx.base.words import printable
 from kschedx.model.ecosystem.custom_resources import text_at
 from kschedx.model.repository.argo_cd import repository_at
-from kschedx.model.repository.builds import Build, Item, mapping_or_empty, merge_values, parsed
+from kschedx.model.repository.builds import (
+    Build,
+    Item,
+    mapping_or_empty,
+    merge_values,
+    parse_documents,
+)
 from kschedx.model.repository.context import Context
 from kschedx.model.repository.downloads import Downloads
 from kschedx.model.repository.plain_values import format_scalar, scalar_addresses, value_in
@@ -61,13 +67,15 @@ class ApplicationSet(Build, dict=True, kw_only=True):
         return [Item(value, self.source) for value in self.applications]
 
 
-def application_set(item: Item, source: Source, context: Context) -> list[Build]:
+def builds_of_application_set(item: Item, source: Source, context: Context) -> list[Build]:
     """Return one build with the Applications of the set `item`. Raises NotRenderedError."""
     expansion = Expansion(item.spec, context)
     applications: list[dict[str, Any]] = []
     for generator in mappings_in_list(item.spec.get("generators")):
         for parameters in expansion.parameters(generator):
-            template = mapping_or_empty(expansion.filled(item.spec.get("template"), parameters))
+            template = mapping_or_empty(
+                expansion.fill_template(item.spec.get("template"), parameters)
+            )
             metadata = mapping_or_empty(template.get("metadata"))
             applications.append(
                 {
@@ -114,7 +122,7 @@ class Expansion:
         values = (*top_level, *mapping_or_empty(element.get("values")).values())
         if not self._uses_go_template and not all(isinstance(value, str) for value in values):
             raise RenderError("without goTemplate, the elements of a list may have only strings")
-        return self.named(element)
+        return self.as_parameters(element)
 
     def _matrix_parameters(self, generator: Mapping[str, Any]) -> Iterator[Parameters]:
         """Yield each combination of the parameters of a matrix's two generators."""
@@ -124,7 +132,7 @@ class Expansion:
         first_generator, second_generator = children
         for first in self.parameters(first_generator):
             # The second generator may use the parameters of the first, as in its path.
-            filled_generator = self.filled(second_generator, first, keeps_unknown=True)
+            filled_generator = self.fill_template(second_generator, first, keeps_unknown=True)
             for second in self.parameters(filled_generator):
                 yield self._merge_parameters(first, second)
 
@@ -135,7 +143,7 @@ class Expansion:
             raise RenderError(printable(f"the generators of a matrix differ in {clashes[0]}"))
         return merge_values((second, first))
 
-    def named(self, values: Parameters) -> Parameters:
+    def as_parameters(self, values: Parameters) -> Parameters:
         """Return nested values as parameters. Without goTemplate, {a: {b: 1}} becomes {a.b: 1}."""
         if self._uses_go_template:
             return values
@@ -161,16 +169,16 @@ class Expansion:
             # A folder gives one Application, which has only the parameters of its path.
             contents = self._read_parameter_file(path, file) if file else [{}]
             for content in contents:
-                parameters = {**self.named(content), **path_parameters}
-                values = self.filled(mapping_or_empty(settings.get("values")), parameters)
+                parameters = {**self.as_parameters(content), **path_parameters}
+                values = self.fill_template(mapping_or_empty(settings.get("values")), parameters)
                 if values:
-                    parameters.update(self.named({"values": values}))
+                    parameters.update(self.as_parameters({"values": values}))
                 yield parameters
 
     def _read_parameter_file(self, path: str, file: File) -> list[dict[str, Any]]:
         """Return the one mapping or the list of mappings in a file, and add the file to `files`."""
         self.files[path] = file
-        value = next((document.value for document in parsed(file.content, path)), None)
+        value = next((document.value for document in parse_documents(file.content, path)), None)
         return mappings_in_list(value) if isinstance(value, list) else [mapping_or_empty(value)]
 
     def _path_parameters(self, path: str, prefix: str, *, is_file: bool) -> Parameters:
@@ -194,7 +202,9 @@ class Expansion:
             **{f"{path_key}.{key}": name for key, name in names.items()},
         }
 
-    def filled(self, value: Any, parameters: Parameters, *, keeps_unknown: bool = False) -> Any:
+    def fill_template(
+        self, value: Any, parameters: Parameters, *, keeps_unknown: bool = False
+    ) -> Any:
         """Return a copy of the template `value` with the parameters in all its strings and keys.
 
         An action that cannot be evaluated stays as it is. With goTemplate, such an action raises
@@ -281,7 +291,7 @@ def _matching_files(tree: Tree, pattern: str) -> list[str]:
     pattern = pattern.removeprefix("./")
     fixed_prefix = re.split(r"[*?[]", pattern)[0]
     folder = fixed_prefix.rpartition("/")[0] or ROOT
-    return [path for path in tree.below(folder) if matches(path, pattern, any_depth=True)]
+    return [path for path in tree.files_below(folder) if matches(path, pattern, any_depth=True)]
 
 
 def _normalize_name(name: str) -> str:

@@ -40,11 +40,11 @@ from kschedx.model.repository.charts import local_chart, remote_chart
 from kschedx.model.repository.context import Context, source_path
 from kschedx.model.repository.downloads import RemoteChart
 from kschedx.model.repository.helm import UNKNOWN_VALUE, HelmBuild, capability_options
-from kschedx.model.repository.kustomize import kustomization_in, with_named
-from kschedx.model.repository.kustomize_collector import Collector
+from kschedx.model.repository.kustomize import kustomization_in, merge_by_name
+from kschedx.model.repository.kustomize_collector import KustomizeCollector
 from kschedx.model.repository.problems import UNKNOWN_VARIABLE, OutOfReachError, RenderError
-from kschedx.model.repository.source_fields import require_read
-from kschedx.model.repository.tree import ROOT, File, Tree, parent_folder, within
+from kschedx.model.repository.source_fields import require_known_fields
+from kschedx.model.repository.tree import ROOT, File, Tree, join_in_tree, parent_folder
 from kschedx.model.snapshot.custom_resources import list_or_empty, mappings_in_list, value_at
 from kschedx.model.snapshot.files.sources import ENCRYPTED, is_encrypted
 from kschedx.model.snapshot.files.unrendered import CHART_FILE
@@ -112,7 +112,7 @@ class _ApplicationSource(Record):
         return _VARIABLE.sub(value_of, text)
 
 
-def application(item: Item, source: Source, context: Context) -> list[Build]:
+def builds_of_application(item: Item, source: Source, context: Context) -> list[Build]:
     """Return a build for each source of the Application `item`. Raises NotRenderedError.
 
     `source` is the file and line in which the Application is written.
@@ -129,7 +129,7 @@ def application(item: Item, source: Source, context: Context) -> list[Build]:
             sync_options=tuple(option for option in options if option in _PER_OBJECT_SYNC_OPTIONS),
             kept_fields=tuple(_kept_fields(spec)),
             creates_namespace="CreateNamespace=true" in options,
-            added=tuple(_managed_namespace(spec, source)),
+            added_objects=tuple(_managed_namespace(spec, source)),
         )
         for build in builds
     ]
@@ -229,9 +229,9 @@ def _build_of_source(source: _ApplicationSource, context: Context) -> Build:
         raise RenderError(f"its path {folder} does not exist")
     # Argo CD lets these files in the folder override the settings of the source.
     names = ".argocd-source.yaml", f".argocd-source-{source.application.name.name}.yaml"
-    overrides = [first_mapping(tree.file(within(folder, name)), name) for name in names]
+    overrides = [first_mapping(tree.file(join_in_tree(folder, name)), name) for name in names]
     source = replace(source, spec=merge_values((source.spec, *overrides)))
-    require_read("Application", {"source": source.spec})
+    require_known_fields("Application", {"source": source.spec})
     if source.spec.get("plugin") is not None:
         raise OutOfReachError("a plugin of Argo CD is not run")
     stated_tool = _stated_tool(source.spec)
@@ -239,7 +239,7 @@ def _build_of_source(source: _ApplicationSource, context: Context) -> Build:
     if path_and_content and stated_tool in ("", "kustomize"):
         _, kustomization = path_and_content
         return _kustomize_build(source, kustomization, context)
-    if tree.file(within(folder, CHART_FILE)) and stated_tool in ("", "helm"):
+    if tree.file(join_in_tree(folder, CHART_FILE)) and stated_tool in ("", "helm"):
         return _helm_build(source, context)
     if stated_tool in ("kustomize", "helm"):
         raise RenderError(f"it has options for {stated_tool}, but {folder} is not made for that")
@@ -271,15 +271,15 @@ def _kustomize_build(
     components = strings_in(options.get("components"))
     if options.get("ignoreMissingComponents"):
         components = [
-            path for path in components if source.tree.is_folder(within(source.folder, path))
+            path for path in components if source.tree.is_folder(join_in_tree(source.folder, path))
         ]
     edited["components"] = [*list_or_empty(edited.get("components")), *components]
     edited["patches"] = [
         *list_or_empty(edited.get("patches")),
         *list_or_empty(options.get("patches")),
     ]
-    edited["images"] = with_named(edited.get("images"), _image_overrides(source, options))
-    edited["replicas"] = with_named(edited.get("replicas"), _replica_overrides(options))
+    edited["images"] = merge_by_name(edited.get("images"), _image_overrides(source, options))
+    edited["replicas"] = merge_by_name(edited.get("replicas"), _replica_overrides(options))
     if common_labels := mapping_or_empty(options.get("commonLabels")):
         labels = {
             "pairs": _expand_values(source, common_labels),
@@ -291,7 +291,7 @@ def _kustomize_build(
     if options.get("commonAnnotationsEnvsubst"):
         annotations = _expand_values(source, annotations)
     edited["commonAnnotations"] = mapping_or_empty(edited.get("commonAnnotations")) | annotations
-    collector = Collector(
+    collector = KustomizeCollector(
         context.tools.downloads, context.tools.server, capability_options(options)
     )
     return collector.build(source.tree, source.folder, edited, source.name, source.place)
@@ -399,7 +399,7 @@ def _files_of_entry(source: _ApplicationSource, path: str, context: Context) -> 
         if path == "values.yaml":  # the chart's defaults, which Helm reads anyway
             return []
         raise OutOfReachError("files of values within a remote chart are not read")
-    path = within(folder, source.expand_variables(path).lstrip("/"))
+    path = join_in_tree(folder, source.expand_variables(path).lstrip("/"))
     if UNKNOWN_VALUE in path:
         raise OutOfReachError(UNKNOWN_VARIABLE)
     files = list(filter(None, map(tree.file, _expand_glob(tree, path))))
@@ -423,7 +423,7 @@ def _expand_glob(tree: Tree, pattern: str) -> list[str]:
     if not _GLOB.search(pattern):
         return [pattern]
     folder = parent_folder(_GLOB.split(pattern)[0] + "*")
-    return sorted(path for path in tree.below(folder) if matches(path, pattern))
+    return sorted(path for path in tree.files_below(folder) if matches(path, pattern))
 
 
 def _directory_build(source: _ApplicationSource) -> Build:
@@ -435,7 +435,7 @@ def _directory_build(source: _ApplicationSource) -> Build:
     exclude = text_at(options, "exclude")
     files = {}
     gaps = []
-    for path in source.tree.below(folder, lambda _: recurses):
+    for path in source.tree.files_below(folder, lambda _: recurses):
         relative = relpath(path, folder)
         file = source.tree.file(path)
         is_too_deep = not recurses and "/" in relative

@@ -20,7 +20,7 @@ from typing import Any, Final, NamedTuple
 from kschedx.base.errors import KschedxError
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, cached_property, field, replace
-from kschedx.model.api.release import DEFAULT
+from kschedx.model.api.release import DEFAULT_MINOR
 from kschedx.model.api.served_kinds import served_kinds
 from kschedx.model.ecosystem.custom_resources import text_at
 from kschedx.model.ecosystem.tool_options import INHERITED, SYNC_OPTIONS
@@ -30,7 +30,7 @@ from kschedx.model.repository.problems import NotRenderedError, RenderError
 from kschedx.model.repository.programs import ProgramError
 from kschedx.model.repository.tree import File
 from kschedx.model.snapshot.custom_resources import list_or_empty, mappings_in_list
-from kschedx.model.snapshot.files.sources import in_utf_8
+from kschedx.model.snapshot.files.sources import to_utf_8
 from kschedx.model.snapshot.files.unrendered import declares_builds
 from kschedx.model.snapshot.files.yaml_values import YamlDocument, documents
 from kschedx.model.snapshot.snapshot import Source
@@ -117,7 +117,7 @@ class KeptField(Record):
     path: str
     """The path of the field, such as "spec.replicas"; empty if it may be any field."""
 
-    def is_of(self, item: Item) -> bool:
+    def applies_to(self, item: Item) -> bool:
         """Return whether this rule applies to an object."""
         pairs = zip(self.objects, item.name, strict=True)
         return self.group in ("*", item.group) and all(
@@ -154,7 +154,7 @@ class Build(Record, dict=True, kw_only=True):
     kept_fields: tuple[KeptField, ...] = ()
     creates_namespace: bool = True
     """Whether the deploy tool may create a namespace that is missing."""
-    added: tuple[Item, ...] = ()
+    added_objects: tuple[Item, ...] = ()
     """Objects that the deploy tool creates itself, unless the build renders them too."""
     secrets: frozenset[str] = frozenset()
     """Secret values that must be masked in the error messages of kustomize or Helm."""
@@ -172,7 +172,9 @@ class Build(Record, dict=True, kw_only=True):
         """Return the objects with all that the deploy tool adds. Raises NotRenderedError."""
         items = self.render(downloads)
         rendered = {(item.name.kind, item.name.name) for item in items}
-        added = [item for item in self.added if (item.name.kind, item.name.name) not in rendered]
+        added = [
+            item for item in self.added_objects if (item.name.kind, item.name.name) not in rendered
+        ]
         return [*added, *map(self._as_deployed, items)]
 
     def _as_deployed(self, item: Item) -> Item:
@@ -201,10 +203,10 @@ class Build(Record, dict=True, kw_only=True):
     def key(self) -> Hashable:
         """A value that is equal for two builds only if they give the same objects."""
         common = self.name, self.namespace, self.destination, self.labels, self.annotations
-        options = self.sync_options, [item.value for item in self.added]
+        options = self.sync_options, [item.value for item in self.added_objects]
         return as_json((common, options, self.settings)), frozenset(self.files.items())
 
-    def is_like(self, other: Build) -> bool:
+    def has_same_input(self, other: Build) -> bool:
         """Return whether both builds have the same input, and so give the same objects."""
         return self is other or self.key == other.key
 
@@ -284,10 +286,10 @@ def _declares_builds(content: bytes) -> bool:
 
 def is_namespaced(item: Item) -> bool | None:
     """Return whether an object's kind is namespaced; None if the kind is not built in."""
-    return served_kinds(DEFAULT).get((text_at(item.value, "apiVersion"), item.name.kind))
+    return served_kinds(DEFAULT_MINOR).get((text_at(item.value, "apiVersion"), item.name.kind))
 
 
-class Unreachable(Build, dict=True, kw_only=True):
+class UnrenderableBuild(Build, dict=True, kw_only=True):
     """A build that is already known to fail, such as one whose source cannot be read.
 
     Its `files` are the files that it refers to, so that a change of them counts as touching it.
@@ -296,7 +298,7 @@ class Unreachable(Build, dict=True, kw_only=True):
     error: NotRenderedError
     declaration: Any = None
     """The spec of the object that declares the build, so that a change of it changes `key`."""
-    inner: frozenset[str] = frozenset()
+    own_files: frozenset[str] = frozenset()
     """The files that belong to the build, such as the templates of a chart."""
 
     @property
@@ -305,7 +307,7 @@ class Unreachable(Build, dict=True, kw_only=True):
 
     @cached_property
     def used(self) -> frozenset[str]:
-        return self.inner
+        return self.own_files
 
     @cached_property
     def may_declare_builds(self) -> bool:
@@ -345,19 +347,21 @@ class PlainFiles(Build, dict=True, kw_only=True):
 
 def _is_yaml(file: File) -> bool:
     with suppress(RenderError):
-        return parsed(file.content, file.origin) is not None
+        return parse_documents(file.content, file.origin) is not None
     return False
 
 
 @lru_cache(maxsize=4096)
-def parsed(content: bytes, name: str, *, as_kustomize: bool = False) -> tuple[YamlDocument, ...]:
+def parse_documents(
+    content: bytes, name: str, *, as_kustomize: bool = False
+) -> tuple[YamlDocument, ...]:
     """Return the YAML documents in `content`. Raises RenderError, which names the file `name`.
 
     The result is cached, so callers must not change it. An unquoted yes or off is read as a
     boolean, but with `as_kustomize` as a string, as in the objects that kustomize reads.
     """
     try:
-        text = in_utf_8(content, name).decode(errors="replace")
+        text = to_utf_8(content, name).decode(errors="replace")
         return tuple(documents(text, name, boolean_words=not as_kustomize))
     except KschedxError as error:
         raise RenderError(error.message) from error
@@ -370,7 +374,7 @@ def first_mapping(file: File | None, name: str) -> dict[str, Any]:
     """
     if not file:
         return {}
-    for document in parsed(file.content, name):
+    for document in parse_documents(file.content, name):
         if isinstance(document.value, dict):
             return document.value
     return {}
@@ -383,7 +387,7 @@ def items_in(
 
     `name` is for error messages. `origin` is the file's path in the repository, if it has one.
     """
-    for document in parsed(content, name, as_kustomize=as_kustomize):
+    for document in parse_documents(content, name, as_kustomize=as_kustomize):
         top = mapping_or_empty(document.value)
         is_list = text_at(top, "kind").endswith("List") and "items" in top
         manifests = mappings_in_list(top["items"]) if is_list else [top]

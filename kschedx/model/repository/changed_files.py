@@ -13,15 +13,15 @@ from typing import Final
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
 from kschedx.base.words import printable
-from kschedx.model.repository.builds import Build, Name, PlainFiles, Unreachable
+from kschedx.model.repository.builds import Build, Name, PlainFiles, UnrenderableBuild
 from kschedx.model.repository.charts import VALUES_FILE
 from kschedx.model.repository.clusters import shown_name
 from kschedx.model.repository.helm import HelmBuild
 from kschedx.model.repository.problems import ExcludedError
-from kschedx.model.repository.rendering import Output, Renderer, Rendering
-from kschedx.model.repository.repository import Rendered, Repository
-from kschedx.model.repository.tree import content_of, is_below, parent_folder, within
-from kschedx.model.snapshot.files.manifest_builder import Unread
+from kschedx.model.repository.rendering import BuildOutput, Renderer, Rendering
+from kschedx.model.repository.repository import RenderedRoot, Repository
+from kschedx.model.repository.tree import content_of, is_below, join_in_tree, parent_folder
+from kschedx.model.snapshot.files.manifest_builder import SkippedInput
 from kschedx.model.snapshot.files.manifests import is_manifest
 from kschedx.model.snapshot.files.sources import MANIFEST_SUFFIXES
 from kschedx.model.snapshot.files.unrendered import CHART_FILE, declares_builds, hidden_folder_in
@@ -49,8 +49,8 @@ _MAX_TRIALS: Final = 20
 
 
 def unaccounted_files(
-    repository: Repository, roots: Sequence[Rendered], renderer: Renderer
-) -> Iterator[Unread]:
+    repository: Repository, roots: Sequence[RenderedRoot], renderer: Renderer
+) -> Iterator[SkippedInput]:
     """Yield each changed file that may be deployed, but that no build checks or reports."""
     if repository.base is None:
         return
@@ -64,23 +64,23 @@ def unaccounted_files(
         may_be_deployed = path.endswith(_DEPLOYABLE_SUFFIXES) or path in chart_data
         if not may_be_deployed or _OTHER_TOOL_FILES.fullmatch(path):
             return False
-        is_named = any(is_below(path, folder) for folder in repository.named)
+        is_named = any(is_below(path, folder) for folder in repository.named_paths)
         return (is_named or failed_parent is not None) and not repository.is_excluded(path)
 
     changed = set(repository.base.changed_files(is_relevant))
     for rendering in renderings:
         for name, build in rendering.builds.items():
-            output = rendering.outputs.get(name, Output())
+            output = rendering.outputs.get(name, BuildOutput())
             changed -= _files_covered_by(build, output, changed, renderer)
     why = "it has changed, but no part that was rendered reads it"
     if failed_parent is not None:
         why += f", and {shown_name(repository, failed_parent)} was not rendered"
-    already_reported = {document.name for document in repository.others}
+    already_reported = {document.name for document in repository.other_documents}
     for path in sorted(changed):
-        shown_path = repository.shown(path)
+        shown_path = repository.display_path(path)
         if shown_path not in already_reported:
             reason = _why_hidden(repository, path) or why
-            yield Unread("file", "", shown_path, Source(shown_path, 1, 1), reason)
+            yield SkippedInput("file", "", shown_path, Source(shown_path, 1, 1), reason)
 
 
 def _data_files_of_rendered_charts(renderings: Sequence[Rendering]) -> set[str]:
@@ -95,22 +95,22 @@ def _data_files_of_rendered_charts(renderings: Sequence[Rendering]) -> set[str]:
 
 def _why_hidden(repository: Repository, path: str) -> str:
     """Return a reason for the user if a manifest was skipped for its hidden folder; else empty."""
-    named_parents = [named for named in repository.named if is_below(path, named)]
+    named_parents = [named for named in repository.named_paths if is_below(path, named)]
     if not named_parents or not is_manifest(content_of(repository.tree, path)):
         return ""
     nearest = max(named_parents, key=len)
     hidden = hidden_folder_in(parent_folder(relpath(path, nearest)))
     if not hidden:
         return ""
-    folder = repository.shown(within(nearest, hidden))
+    folder = repository.display_path(join_in_tree(nearest, hidden))
     return printable(f"it has changed, but the hidden folder {folder} is read only if you name it")
 
 
 def _failed_parents(rendering: Rendering) -> Iterator[Name]:
     """Yield the builds that have failed, and whose files declare further builds."""
     for name, build in rendering.builds.items():
-        error = rendering.outputs.get(name, Output()).error
-        if isinstance(build, Unreachable):
+        error = rendering.outputs.get(name, BuildOutput()).error
+        if isinstance(build, UnrenderableBuild):
             error = build.error
         if error is None or isinstance(error, ExcludedError):
             continue
@@ -119,10 +119,10 @@ def _failed_parents(rendering: Rendering) -> Iterator[Name]:
 
 
 def _files_covered_by(
-    build: Build, output: Output, changed: set[str], renderer: Renderer
+    build: Build, output: BuildOutput, changed: set[str], renderer: Renderer
 ) -> set[str]:
     """Return the changed files that a build covers: it deploys them, or is reported as failed."""
-    if isinstance(build, Unreachable):
+    if isinstance(build, UnrenderableBuild):
         return changed.intersection(build.files)
     changed_inputs = changed.intersection(build.origins)
     if not changed_inputs or output.error:
@@ -147,7 +147,7 @@ def _files_covered_by(
 
 
 def _is_standard_chart_file(build: Build, path: str) -> bool:
-    is_beside_chart = within(parent_folder(path), CHART_FILE) in build.origins
+    is_beside_chart = join_in_tree(parent_folder(path), CHART_FILE) in build.origins
     return is_beside_chart and path.rpartition("/")[2] in _STANDARD_CHART_FILES
 
 

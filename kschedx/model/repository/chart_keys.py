@@ -17,7 +17,7 @@ from kschedx.model.snapshot.files.field_path import Address
 _MAX_KEYS: Final = 4
 
 
-def offered_field(address: Address) -> Address | None:
+def configurable_field(address: Address) -> Address | None:
     """Return the shortest prefix of `address` that charts usually let their values set as a whole.
 
     For a container's CPU request, that is the address of its `resources`. Return None if there is
@@ -32,9 +32,9 @@ def offered_field(address: Address) -> Address | None:
 def likely_keys(values: Any, manifest: Any, field: Address, about: str) -> list[Address]:
     """Return the addresses in a chart's `values` that may set `field`, the most likely first.
 
-    `field` is an address in the rendered object `manifest`, as `offered_field` returns it. `about`
-    has words that describe the object, such as its name. If `values` has no suitable key, the
-    result is the most common key for such a field, at the top level.
+    `field` is an address in the rendered object `manifest`, as `configurable_field` returns it.
+    `about` has words that describe the object, such as its name. If `values` has no suitable key,
+    the result is the most common key for such a field, at the top level.
     """
     usual_names = VALUE_KEYS[str(field[-1])]
     rendered_value = value_in(manifest, field)

@@ -35,7 +35,7 @@ from kschedx.model.repository.builds import (
 from kschedx.model.repository.downloads import Downloads, RemoteChart
 from kschedx.model.repository.problems import NotRenderedError, RenderError
 from kschedx.model.repository.programs import MAX_INPUT_BYTES
-from kschedx.model.repository.tree import MAX_FILES, ROOT, File, Tree, parent_folder, within
+from kschedx.model.repository.tree import MAX_FILES, ROOT, File, Tree, join_in_tree, parent_folder
 from kschedx.model.snapshot.custom_resources import mappings_in_list, value_at
 from kschedx.model.snapshot.files.unrendered import CHART_FILE
 
@@ -94,7 +94,9 @@ class Chart(Record):
         files = (file for path, file in self.files.items() if _DEPLOYED_FILE.fullmatch(path))
         return frozenset(file.origin for file in files if file.origin)
 
-    def complete(self, downloads: Downloads, values: Mapping[str, Any]) -> dict[str, File]:
+    def files_with_dependencies(
+        self, downloads: Downloads, values: Mapping[str, Any]
+    ) -> dict[str, File]:
         """Return all files, after downloading the missing dependencies that `values` enable.
 
         Raises NotRenderedError.
@@ -103,10 +105,12 @@ class Chart(Record):
         values = merge_values((first_mapping(files.get(VALUES_FILE), VALUES_FILE), values))
         for dependency in self.missing:
             if dependency.is_enabled(values):
-                new_files = unpacked(downloads.chart(dependency.chart))
+                new_files = unpack_chart(downloads.chart(dependency.chart))
             else:
                 new_files = {CHART_FILE: _stub_chart_file(dependency.chart)}
-            files |= {within(dependency.folder, path): file for path, file in new_files.items()}
+            files |= {
+                join_in_tree(dependency.folder, path): file for path, file in new_files.items()
+            }
         return files
 
 
@@ -130,8 +134,8 @@ def local_chart(tree: Tree, folder: str, depth: int = 0) -> Chart:
     `depth` counts the charts that have this one as a dependency, in a recursive call.
     """
     if archive := tree.file(folder):
-        return Chart(unpacked(archive.content))
-    if depth > _MAX_DEPTH or tree.file(within(folder, CHART_FILE)) is None:
+        return Chart(unpack_chart(archive.content))
+    if depth > _MAX_DEPTH or tree.file(join_in_tree(folder, CHART_FILE)) is None:
         raise RenderError(f"{folder} is no Helm chart")
     files = _with_archives_unpacked(_files_in_chart_folder(tree, folder))
     missing = list[Dependency]()
@@ -139,7 +143,7 @@ def local_chart(tree: Tree, folder: str, depth: int = 0) -> Chart:
     for entry in _absent_dependencies(files):
         name = text_at(entry, "name")
         repository = text_at(entry, "repository")
-        subfolder = within("charts", name)
+        subfolder = join_in_tree("charts", name)
         local_folder = _find_local_dependency(tree, folder, entry)
         if local_folder is None:
             version = _locked_version(files, name) or text_at(entry, "version")
@@ -149,9 +153,9 @@ def local_chart(tree: Tree, folder: str, depth: int = 0) -> Chart:
             missing.append(Dependency(subfolder, remote, conditions, tags))
             continue
         subchart = local_chart(tree, local_folder, depth + 1)
-        files |= {within(subfolder, path): file for path, file in subchart.files.items()}
+        files |= {join_in_tree(subfolder, path): file for path, file in subchart.files.items()}
         for nested in subchart.missing:
-            missing.append(Dependency(within(subfolder, nested.folder), nested.chart))
+            missing.append(Dependency(join_in_tree(subfolder, nested.folder), nested.chart))
         if not repository.startswith("file://"):
             notes.append(f"the dependency {name} is taken from {local_folder}")
     return Chart(files, tuple(missing), tuple(notes))
@@ -161,7 +165,7 @@ def local_chart(tree: Tree, folder: str, depth: int = 0) -> Chart:
 def chart_folders(tree: Tree) -> list[str]:
     """Return the folders of all charts in a repository; none if it has too many files."""
     with suppress(NotRenderedError):
-        paths = tree.below(ROOT)
+        paths = tree.files_below(ROOT)
         return [parent_folder(path) for path in paths if path.rpartition("/")[2] == CHART_FILE]
     return []
 
@@ -173,14 +177,14 @@ def _files_in_chart_folder(tree: Tree, folder: str) -> dict[str, File]:
     """
 
     def is_mentioned(hidden_folder: str) -> bool:
-        for path in tree.below(folder):
+        for path in tree.files_below(folder):
             is_hidden = "/." in f"/{relpath(path, folder)}"
             file = None if is_hidden else tree.file(path)
             if file and os.fsencode(f"{hidden_folder}/") in file.content:
                 return True
         return False
 
-    paths = tree.below(folder, cache(is_mentioned))
+    paths = tree.files_below(folder, cache(is_mentioned))
     return {relpath(path, folder): file for path in paths if (file := tree.file(path))}
 
 
@@ -221,9 +225,9 @@ def _find_local_dependency(tree: Tree, folder: str, entry: Mapping[str, Any]) ->
     name = text_at(entry, "name")
     repository = text_at(entry, "repository")
     if repository.startswith("file://"):
-        return within(folder, repository.removeprefix("file://"))
-    sibling = within(parent_folder(folder), name)
-    metadata = first_mapping(tree.file(within(sibling, CHART_FILE)), CHART_FILE)
+        return join_in_tree(folder, repository.removeprefix("file://"))
+    sibling = join_in_tree(parent_folder(folder), name)
+    metadata = first_mapping(tree.file(join_in_tree(sibling, CHART_FILE)), CHART_FILE)
     version_fits = _is_in_range(text_at(metadata, "version"), text_at(entry, "version"))
     if sibling != folder and metadata.get("name") == name and version_fits:
         return sibling
@@ -253,7 +257,7 @@ def _version_numbers(version: str) -> tuple[int, ...]:
     return tuple(map(int, match.groups("0"))) if match else ()
 
 
-def unpacked(archive: bytes) -> dict[str, File]:
+def unpack_chart(archive: bytes) -> dict[str, File]:
     """Return the regular files in the archive of a chart. Raises NotRenderedError."""
     return _with_archives_unpacked(dict(_archive_members(archive)))
 
@@ -266,7 +270,7 @@ def _with_archives_unpacked(files: dict[str, File]) -> dict[str, File]:
         archive_path = archives.pop()
         archive = files.pop(archive_path, File(b""))
         for name, file in _archive_members(archive.content):
-            path = within(archive_path.removesuffix(".tgz"), name)
+            path = join_in_tree(archive_path.removesuffix(".tgz"), name)
             files[path] = file
             size += len(file.content)
             if _PACKED_DEPENDENCY.fullmatch(path):
@@ -286,6 +290,6 @@ def _archive_members(archive: bytes) -> Iterator[tuple[str, File]]:
                 if size > MAX_INPUT_BYTES or number > MAX_FILES:
                     raise RenderError(_TOO_LARGE)
                 if member.isfile() and (stream := opened.extractfile(member)):
-                    yield within(ROOT, member.name.partition("/")[2]), File(stream.read())
+                    yield join_in_tree(ROOT, member.name.partition("/")[2]), File(stream.read())
     except (tarfile.TarError, OSError, EOFError, zlib.error) as error:
         raise RenderError("the archive of a chart is broken") from error

@@ -3,8 +3,8 @@
 One repository often describes several clusters, as with `overlays/prod` and `overlays/staging`, and
 `kschedx check` must not mix their objects. A *build* is one run of kustomize or Helm, or a folder
 of plain manifests. A *root* is a kustomization, a chart or a set of plain files that nothing else
-includes. `Rendered` has the builds of one root, both now (`new`) and in the *base*, the commit of
---base-ref (`old`).
+includes. `RenderedRoot` has the builds of one root, both now (`new`) and in the *base*, the commit
+of --base-ref (`old`).
 """
 
 from __future__ import annotations
@@ -17,15 +17,15 @@ from kschedx.base.errors import UsageError
 from kschedx.base.record import Record
 from kschedx.base.words import join_names, printable
 from kschedx.model.ecosystem.custom_resources import text_at
-from kschedx.model.repository.builds import Build, Name, Unreachable
-from kschedx.model.repository.environments import environments
+from kschedx.model.repository.builds import Build, Name, UnrenderableBuild
+from kschedx.model.repository.environments import find_environments
 from kschedx.model.repository.flux import prunes_when_removed
 from kschedx.model.repository.kustomize import KustomizeBuild
-from kschedx.model.repository.rendering import Output, Rendering
-from kschedx.model.repository.repository import Rendered, Repository
+from kschedx.model.repository.rendering import BuildOutput, Rendering
+from kschedx.model.repository.repository import RenderedRoot, Repository
 from kschedx.model.repository.roots import FILE, FOLDER, Root
 from kschedx.model.repository.tree import is_below
-from kschedx.model.snapshot.files.manifests import has_pods
+from kschedx.model.snapshot.files.manifests import mentions_kind_with_pods
 from kschedx.model.snapshot.files.unrendered import CHART, HELMFILE, KUSTOMIZATION
 
 _MAX_CHOICES: Final = 6
@@ -35,7 +35,7 @@ _MAX_CHOICES: Final = 6
 class Part(Record):
     """A reference to one build of a cluster: the rendered root, and the build's name in it."""
 
-    rendered: Rendered
+    rendered: RenderedRoot
     name: Name
 
 
@@ -87,12 +87,12 @@ def _build_prunes(old: Rendering, new: Rendering, name: Name) -> bool | None:
 
 
 def _object_names(rendering: Rendering, build: Name) -> set[Name]:
-    return {item.name for item in rendering.outputs.get(build, Output()).items}
+    return {item.name for item in rendering.outputs.get(build, BuildOutput()).items}
 
 
 def _has_own_objects(rendering: Rendering, name: Name) -> bool:
     """Return whether a build has objects, not counting a plain folder's that Flux also deploys."""
-    items = rendering.outputs.get(name, Output()).items
+    items = rendering.outputs.get(name, BuildOutput()).items
     if name.kind != FOLDER:
         return bool(items)
     flux_builds = (build for key, build in rendering.builds.items() if key.kind == "Kustomization")
@@ -102,7 +102,7 @@ def _has_own_objects(rendering: Rendering, name: Name) -> bool:
 
 def clusters_of(
     repository: Repository,
-    roots: Sequence[Rendered],
+    roots: Sequence[RenderedRoot],
     namespace: str,
     *,
     as_one: bool,
@@ -119,7 +119,7 @@ def clusters_of(
     """
     groups: dict[tuple[str, str], list[Part]] = {}
     for rendered in roots:
-        for name in rendered.touched():
+        for name in rendered.changed_build_names():
             # A build that the change removes exists only in the base.
             build = rendered.new.builds.get(name) or (rendered.old or rendered.new).builds[name]
             is_selected = destination in (None, build.destination or "in-cluster")
@@ -133,7 +133,7 @@ def clusters_of(
     clusters = []
     for (root_folder, target), parts in groups.items():
         for folder, environment_parts in _split_by_environment(root_folder, parts, namespace):
-            cluster_name = repository.shown(folder)
+            cluster_name = repository.display_path(folder)
             if target:
                 cluster_name += f" ({target})"
             clusters.append(ClusterBuilds(cluster_name, environment_parts, target))
@@ -150,7 +150,7 @@ def _split_by_environment(
     objects_by_folder: dict[str, dict[Hashable, Any]] = {}
     if len(parts) > 1 and all(part.name.kind == FOLDER for part in parts):
         objects_by_folder = {part.name.name: _objects_of(part, namespace) for part in parts}
-    root_environments = environments(objects_by_folder)
+    root_environments = find_environments(objects_by_folder)
     if not root_environments:
         yield root_folder, tuple(parts)
     for environment in root_environments:
@@ -162,7 +162,7 @@ def _objects_of(part: Part, namespace: str) -> dict[Hashable, Any]:
     """Return the manifests of a plain folder, both now and in the base, by version and identity."""
     objects: dict[Hashable, Any] = {}
     for version, rendering in enumerate((part.rendered.new, part.rendered.old)):
-        output = rendering.outputs.get(part.name, Output()) if rendering else Output()
+        output = rendering.outputs.get(part.name, BuildOutput()) if rendering else BuildOutput()
         for item in output.items:
             if name := text_at(item.value, "metadata.name"):
                 key = version, item.group, item.name.kind, item.name.namespace or namespace, name
@@ -172,10 +172,10 @@ def _objects_of(part: Part, namespace: str) -> dict[Hashable, Any]:
 
 def _may_target_any_cluster(build: Build) -> bool:
     """Return whether a build is an unexpanded ApplicationSet, which may deploy to any cluster."""
-    return isinstance(build, Unreachable) and build.name.kind == "ApplicationSet"
+    return isinstance(build, UnrenderableBuild) and build.name.kind == "ApplicationSet"
 
 
-def variants_of_named(repository: Repository, roots: Sequence[Rendered]) -> list[Root]:
+def variants_of_named_roots(repository: Repository, roots: Sequence[RenderedRoot]) -> list[Root]:
     """Return the roots that are variants of a kustomization which the user has named.
 
     For example, the user names `app`, and `app/overlays/prod` below it deploys the same workloads.
@@ -184,11 +184,11 @@ def variants_of_named(repository: Repository, roots: Sequence[Rendered]) -> list
     named_kustomizations = [
         rendered
         for rendered in roots
-        if rendered.root.tool == KUSTOMIZATION and rendered.root.folder in repository.named
+        if rendered.root.tool == KUSTOMIZATION and rendered.root.folder in repository.named_paths
     ]
     variants = []
     for rendered in roots:
-        if rendered.root.folder in repository.named:
+        if rendered.root.folder in repository.named_paths:
             continue
         for named in named_kustomizations:
             if not is_below(rendered.root.folder, named.root.folder):
@@ -201,11 +201,13 @@ def variants_of_named(repository: Repository, roots: Sequence[Rendered]) -> list
     return variants
 
 
-def _input_files(rendered: Rendered) -> set[str]:
+def _input_files(rendered: RenderedRoot) -> set[str]:
     return {path for build in rendered.new.builds.values() for path in build.origins}
 
 
-def _require_destination(roots: Sequence[Rendered], given: str | None, *, is_needed: bool) -> None:
+def _require_destination(
+    roots: Sequence[RenderedRoot], given: str | None, *, is_needed: bool
+) -> None:
     """Raise UsageError if the value `given` for --destination is not in the input.
 
     If `is_needed`, raise it also if there is no value, and the input has several destinations.
@@ -227,13 +229,13 @@ def _require_destination(roots: Sequence[Rendered], given: str | None, *, is_nee
         raise UsageError("several-clusters", problem, hint=hint)
 
 
-def _require_one_cluster(repository: Repository, roots: Sequence[Rendered]) -> None:
+def _require_one_cluster(repository: Repository, roots: Sequence[RenderedRoot]) -> None:
     """Raise UsageError if two roots deploy the same thing, and so are for different clusters."""
     contents = {rendered.root: _exclusive_contents(repository, rendered) for rendered in roots}
     for first, second in combinations(contents, 2):
         if contents[first] & contents[second]:
             clashing = (root for root in contents if contents[root] & contents[first])
-            folders = [repository.shown(root.folder) for root in clashing][:_MAX_CHOICES]
+            folders = [repository.display_path(root.folder) for root in clashing][:_MAX_CHOICES]
             raise UsageError(
                 "several-clusters",
                 printable(f"{join_names(folders)} are for different clusters, but one is read"),
@@ -241,7 +243,7 @@ def _require_one_cluster(repository: Repository, roots: Sequence[Rendered]) -> N
             )
 
 
-def _exclusive_contents(repository: Repository, rendered: Rendered) -> set[Name | str]:
+def _exclusive_contents(repository: Repository, rendered: RenderedRoot) -> set[Name | str]:
     """Return the contents of a root that no other root for the same cluster can have too.
 
     They are the names of its workloads and of its objects of Flux and Argo CD that declare builds,
@@ -251,18 +253,18 @@ def _exclusive_contents(repository: Repository, rendered: Rendered) -> set[Name 
     contents = set[Name | str](new.declarations)
     for name, build in new.builds.items():
         if name.kind != FOLDER:
-            items = new.outputs.get(name, Output()).items
+            items = new.outputs.get(name, BuildOutput()).items
             contents.update(item.name for item in items if "template" in item.spec)
         # Overlays of one base may rename its workloads, so their files are compared too. That is
         # not done for an overlay that the user has named.
-        is_discovered = name.kind == KUSTOMIZATION and name.name not in repository.named
+        is_discovered = name.kind == KUSTOMIZATION and name.name not in repository.named_paths
         if isinstance(build, KustomizeBuild) and is_discovered:
             files = (file for file in build.files.values() if file.origin in build.resources)
-            contents.update(file.origin for file in files if has_pods(file.content))
+            contents.update(file.origin for file in files if mentions_kind_with_pods(file.content))
     return contents
 
 
 def shown_name(repository: Repository, name: Name) -> Name:
     """Return the name of a build, with its path as the user would write it."""
     is_path = name.kind in (CHART, KUSTOMIZATION, HELMFILE, FILE, FOLDER)
-    return name._replace(name=repository.shown(name.name)) if is_path else name
+    return name._replace(name=repository.display_path(name.name)) if is_path else name

@@ -17,9 +17,11 @@ from kschedx.model.repository.builds import Item, Name
 from kschedx.model.repository.downloads import Downloads
 from kschedx.model.repository.git import repository_name
 from kschedx.model.repository.problems import UNKNOWN_VARIABLE, OutOfReachError
-from kschedx.model.repository.tree import Tree, within
+from kschedx.model.repository.tree import Tree, join_in_tree
 
-ASSUMED_OWN: Final = "git has no remote here, so a source whose path exists is taken for this one"
+ASSUMED_THIS_REPOSITORY: Final = (
+    "git has no remote here, so a source whose path exists is taken for this one"
+)
 """The note for the user if kschedx has to guess that a source is the repository being checked."""
 
 
@@ -73,7 +75,7 @@ class Context(Record):
         if is_this_repository and not is_pinned:
             if branch in self.tools.branches():
                 if not remotes:
-                    self.note(ASSUMED_OWN)
+                    self.note(ASSUMED_THIS_REPOSITORY)
                 return self.tree
             description = f"the branch {branch}, which is not checked out,"
         return self.tools.downloads.repository(url, revision or "HEAD", printable(description))
@@ -94,4 +96,4 @@ def source_path(path: str) -> str:
     """
     if "${" in path:
         raise OutOfReachError(UNKNOWN_VARIABLE)
-    return within(".", path.lstrip("/"))
+    return join_in_tree(".", path.lstrip("/"))

@@ -13,8 +13,8 @@ from kschedx.model.ecosystem.custom_resources import text_at
 from kschedx.model.repository.clusters import ClusterBuilds, Part
 from kschedx.model.repository.context import BuildTools
 from kschedx.model.repository.references import refers_to
-from kschedx.model.repository.repository import Rendered, Repository
-from kschedx.model.repository.roots import FOLDER, objects_in
+from kschedx.model.repository.repository import RenderedRoot, Repository
+from kschedx.model.repository.roots import FOLDER, objects_in_file
 from kschedx.model.repository.tree import ROOT, parent_folder
 from kschedx.model.snapshot.custom_resources import mappings_in_list, value_at
 from kschedx.model.snapshot.files.unrendered import CHART, KUSTOMIZATION_FILES
@@ -27,7 +27,7 @@ class DeployedParts:
     """Knows which folders the objects of Flux and Argo CD and the kustomizations deploy."""
 
     def __init__(
-        self, repository: Repository, roots: Sequence[Rendered], tools: BuildTools
+        self, repository: Repository, roots: Sequence[RenderedRoot], tools: BuildTools
     ) -> None:
         self._repository = repository
         self._references = repository.references(roots, tools)
@@ -38,8 +38,8 @@ class DeployedParts:
         )
         """Whether Flux or Argo CD deploys any file of this repository."""
         self._remote_charts: set[str] = set()
-        for path in repository.declaring:
-            for item in objects_in(repository.tree, path):
+        for path in repository.files_with_declarations:
+            for item in objects_in_file(repository.tree, path):
                 self._remote_charts.update(_charts_of(item.spec))
 
     def undeployed_files(self, cluster: ClusterBuilds) -> set[str]:
@@ -53,13 +53,15 @@ class DeployedParts:
             if build := part.rendered.new.builds.get(part.name):
                 files = deployed if self._may_be_deployed(part) else undeployed
                 files.update(build.origins, [build.source.file])
-        return set(map(self._repository.shown, undeployed - deployed - self._repository.named))
+        return set(
+            map(self._repository.display_path, undeployed - deployed - self._repository.named_paths)
+        )
 
     def _may_be_deployed(self, part: Part) -> bool:
         """Return False only if the repository shows that nothing deploys this build."""
         is_plain = part.name.kind == FOLDER
         folder = part.name.name if is_plain else part.rendered.root.folder
-        if folder in self._repository.named or refers_to(self._references, folder):
+        if folder in self._repository.named_paths or refers_to(self._references, folder):
             return True
         # Nothing refers to the outermost objects of Flux or Argo CD: somebody applies them by hand.
         builds = part.rendered.new.builds.values()

@@ -31,7 +31,7 @@ from kschedx.model.repository.programs import (
     temporary_copy,
 )
 from kschedx.model.repository.tree import MAX_FILE_BYTES, Tree
-from kschedx.model.snapshot.files.save import write
+from kschedx.model.snapshot.files.save import write_snapshot_file
 
 _HELM_PULL_VARIABLES: Final = (
     *("HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY", "http_proxy", "https_proxy", "no_proxy"),
@@ -79,7 +79,7 @@ class Downloads:
             repr(chart), lambda cache_path: _download_chart(chart, cache_path)
         )
 
-    def users_chart(self, reference: str, options: Sequence[str]) -> bytes:
+    def chart_with_user_credentials(self, reference: str, options: Sequence[str]) -> bytes:
         """Return the archive of a chart, pulled with the user's Helm repositories and credentials.
 
         `reference` is a URL or a name such as "bitnami/redis". `options` are passed to `helm pull`.
@@ -151,7 +151,7 @@ def _download_chart(chart: RemoteChart, cache_path: Path) -> bytes:
     # A range may stand for a newer chart in the next run, so it is not cached.
     if _EXACT_VERSION.fullmatch(chart.version):
         cache_path.parent.mkdir(parents=True, exist_ok=True)
-        write([content], cache_path)
+        write_snapshot_file([content], cache_path)
     return content
 
 

@@ -21,7 +21,7 @@ class Environment(Record):
     folders: frozenset[str]
 
 
-def environments(objects: Mapping[str, Mapping[Hashable, Any]]) -> list[Environment]:
+def find_environments(objects: Mapping[str, Mapping[Hashable, Any]]) -> list[Environment]:
     """Return the environments of some folders; an empty list if no two folders are rivals.
 
     `objects` has the manifests of each folder, by a key that identifies the object.

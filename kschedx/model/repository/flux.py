@@ -31,22 +31,22 @@ from kschedx.model.repository.builds import (
 )
 from kschedx.model.repository.context import Context, source_path
 from kschedx.model.repository.flux_sources import (
-    content_of,
+    data_entries_of,
     is_taken_as_absent,
-    referenced,
+    referenced_name,
     source_tree,
 )
-from kschedx.model.repository.kustomize import kustomization_in, with_named
-from kschedx.model.repository.kustomize_collector import Collector
+from kschedx.model.repository.kustomize import kustomization_in, merge_by_name
+from kschedx.model.repository.kustomize_collector import KustomizeCollector
 from kschedx.model.repository.plain_values import format_scalar
 from kschedx.model.repository.problems import RenderError
-from kschedx.model.repository.tree import IgnoringTree, Tree, within
+from kschedx.model.repository.tree import IgnoringTree, Tree, join_in_tree
 from kschedx.model.repository.variables import Variables
 from kschedx.model.snapshot.custom_resources import list_or_empty, mappings_in_list, value_at
 from kschedx.model.snapshot.snapshot import Source
 
 
-def kustomization(item: Item, source: Source, context: Context) -> list[Build]:
+def builds_of_kustomization(item: Item, source: Source, context: Context) -> list[Build]:
     """Return the one build of the Kustomization `item`. Raises NotRenderedError or NotYetError.
 
     `source` is the file and line in which the Kustomization is written.
@@ -54,18 +54,18 @@ def kustomization(item: Item, source: Source, context: Context) -> list[Build]:
     spec = item.spec
     variables = _variables(item, context)
     # The Kustomization that deploys itself may get its path from its own variables.
-    path = source_path((variables or Variables({})).in_text(text_at(spec, "path")))
+    path = source_path((variables or Variables({})).substitute_in_text(text_at(spec, "path")))
     tree = source_tree(item, mapping_or_empty(spec.get("sourceRef")), path, context)
     if not tree.is_folder(path):
         raise RenderError(f"its path {path} does not exist")
     content = _kustomization_content(spec, tree, path)
     downloads = context.tools.downloads
     server = context.tools.server
-    build = Collector(downloads, server).build(tree, path, content, item.name, source)
+    build = KustomizeCollector(downloads, server).build(tree, path, content, item.name, source)
     if isinstance(build.refusal, RenderError) and isinstance(tree, IgnoringTree):
         # A file may be in git, but be left out of Flux's artifact. If the build fares differently
         # with all files, tell the user that this is the cause.
-        unfiltered = Collector(downloads, server).build(
+        unfiltered = KustomizeCollector(downloads, server).build(
             tree.whole, path, content, item.name, source
         )
         if str(unfiltered.refusal) != str(build.refusal):
@@ -81,7 +81,7 @@ def kustomization(item: Item, source: Source, context: Context) -> list[Build]:
             variables=variables,
             destination=destination_of(spec),
             prunes=bool(spec.get("prune")),
-            labels=marks_of(item, FLUX.mark),
+            labels=flux_labels_of(item, FLUX.mark),
             annotations=annotations,
             kept_fields=tuple(_kept_fields(spec)),
             creates_namespace=False,
@@ -106,10 +106,10 @@ def _kustomization_content(spec: Mapping[str, Any], tree: Tree, path: str) -> di
             content[kustomize_field] = spec[spec_field]
     components = strings_in(spec.get("components"))
     if spec.get("ignoreMissingComponents"):
-        components = [folder for folder in components if tree.is_folder(within(path, folder))]
+        components = [folder for folder in components if tree.is_folder(join_in_tree(path, folder))]
     content["components"] = [*list_or_empty(content.get("components")), *components]
     content["patches"] = [*list_or_empty(content.get("patches")), *patches_of(spec)]
-    content["images"] = with_named(content.get("images"), mappings_in_list(spec.get("images")))
+    content["images"] = merge_by_name(content.get("images"), mappings_in_list(spec.get("images")))
     return content
 
 
@@ -153,7 +153,7 @@ def patches_of(spec: Mapping[str, Any]) -> list[dict[str, Any]]:
     return [{key: patch[key] for key in ("patch", "target") if key in patch} for patch in patches]
 
 
-def marks_of(item: Item, mark: str) -> dict[str, str]:
+def flux_labels_of(item: Item, mark: str) -> dict[str, str]:
     """Return the labels that Flux puts on each object of a Kustomization or HelmRelease.
 
     `mark` is the key of the label with the owner's name, such as "helm.toolkit.fluxcd.io/name".
@@ -175,7 +175,7 @@ def _discover_resources(tree: Tree, top: str) -> Iterator[str]:
     They are all YAML files below it, except that a subfolder with a kustomization is one entry.
     """
     kustomized_folders: tuple[str, ...] = ()
-    paths = tree.below(top, lambda _: True)  # also in hidden folders
+    paths = tree.files_below(top, lambda _: True)  # also in hidden folders
     for folder, _, name in sorted(path.rpartition("/") for path in paths):
         if f"{folder}/".startswith(kustomized_folders):
             continue
@@ -183,7 +183,7 @@ def _discover_resources(tree: Tree, top: str) -> Iterator[str]:
             kustomized_folders += (f"{folder}/",)
             yield f"./{relpath(folder, top)}"
         elif name.endswith((".yaml", ".yml")):  # a file that is no manifest makes the build fail
-            yield f"./{relpath(within(folder, name), top)}"
+            yield f"./{relpath(join_in_tree(folder, name), top)}"
 
 
 def _variables(item: Item, context: Context) -> Variables | None:
@@ -192,14 +192,16 @@ def _variables(item: Item, context: Context) -> Variables | None:
     is_complete = True  # whether the names of all variables are known
     values: dict[str, str | None] = {}  # None is a value that is secret, and so unknown
     for reference in mappings_in_list(post_build.get("substituteFrom")):
-        provider = context.find(referenced(item, reference))
+        provider = context.find(referenced_name(item, reference))
         if provider is None:
             is_complete &= is_taken_as_absent(reference, context)
         elif provider.name.kind == "Secret" or "sops" in provider.value:
-            values |= dict.fromkeys(content_of(provider))
+            values |= dict.fromkeys(data_entries_of(provider))
         else:
             # Flux removes the line breaks from these values.
-            values |= {key: text.replace("\n", "") for key, text in content_of(provider).items()}
+            values |= {
+                key: text.replace("\n", "") for key, text in data_entries_of(provider).items()
+            }
     for key, value in mapping_or_empty(post_build.get("substitute")).items():
         values[key] = format_scalar(value)
     substitutes = values or not is_complete or post_build.get("substituteStrategy") == "Always"

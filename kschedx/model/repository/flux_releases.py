@@ -32,17 +32,17 @@ from kschedx.model.repository.builds import (
 from kschedx.model.repository.charts import VALUES_FILE, Chart, local_chart, remote_chart
 from kschedx.model.repository.context import Context, source_path
 from kschedx.model.repository.downloads import Downloads, RemoteChart
-from kschedx.model.repository.flux import destination_of, marks_of, patches_of
+from kschedx.model.repository.flux import destination_of, flux_labels_of, patches_of
 from kschedx.model.repository.flux_sources import (
-    content_of,
+    data_entries_of,
     find_source,
     is_taken_as_absent,
-    referenced,
+    referenced_name,
     source_tree,
 )
 from kschedx.model.repository.helm import UNKNOWN_VALUE, HelmBuild
-from kschedx.model.repository.kustomize import as_documents, kustomize
-from kschedx.model.repository.plain_values import value_in, with_part
+from kschedx.model.repository.kustomize import as_yaml_documents, kustomize
+from kschedx.model.repository.plain_values import value_in, with_value_at
 from kschedx.model.repository.problems import OutOfReachError, RenderError
 from kschedx.model.repository.programs import ProgramError
 from kschedx.model.repository.tree import ROOT, File
@@ -93,7 +93,7 @@ class FluxRelease(HelmBuild, dict=True, kw_only=True):
                 yield item
             elif enabled:
                 yield replace(
-                    item, value=with_part(item.value, _HOOK_ANNOTATION_PATH, ",".join(enabled))
+                    item, value=with_value_at(item.value, _HOOK_ANNOTATION_PATH, ",".join(enabled))
                 )
 
     def _post_render(self, items: list[Item]) -> list[Item]:
@@ -103,7 +103,7 @@ class FluxRelease(HelmBuild, dict=True, kw_only=True):
         originals = {item.name: item for item in items}
         for post_renderer in self.post_renderers:
             files = {
-                "all.yaml": as_documents([item.value for item in items]),
+                "all.yaml": as_yaml_documents([item.value for item in items]),
                 KUSTOMIZATION_FILES[0]: as_json({"resources": ["all.yaml"], **post_renderer}),
             }
             try:
@@ -120,7 +120,7 @@ def _hook_events(item: Item) -> list[str]:
     return HELM_HOOK.syntax.words(events) if isinstance(events, str) else []
 
 
-def helm_release(item: Item, source: Source, context: Context) -> list[Build]:
+def builds_of_helm_release(item: Item, source: Source, context: Context) -> list[Build]:
     """Return the one build of the HelmRelease `item`. Raises NotRenderedError or NotYetError.
 
     `source` is the file and line in which the HelmRelease is written.
@@ -155,7 +155,7 @@ def helm_release(item: Item, source: Source, context: Context) -> list[Build]:
         secrets=secrets,
         destination=destination_of(spec),
         prunes=True,  # Helm deletes the objects that a release no longer has
-        labels=marks_of(item, FLUX_RELEASE.mark),
+        labels=flux_labels_of(item, FLUX_RELEASE.mark),
         annotations=common_annotations | {RELEASE_NAME: release},
     )
     return [build.with_files()]
@@ -190,7 +190,7 @@ def _chart_of_release(item: Item, context: Context) -> tuple[Chart, list[File]]:
     chart_ref = mapping_or_empty(item.spec.get("chartRef"))
     if not chart_ref:
         return _chart_from_spec(item, mapping_or_empty(value_at(item.spec, "chart.spec")), context)
-    name = referenced(item, chart_ref)
+    name = referenced_name(item, chart_ref)
     if name.kind == "ExternalArtifact":
         return local_chart(source_tree(item, chart_ref, ROOT, context), ROOT), []
     chart_source = find_source(name, context)
@@ -214,7 +214,7 @@ def _chart_from_spec(
     chart = text_at(spec, "chart")
     paths = strings_in(spec.get("valuesFiles"))
     if source_ref.get("kind") == "HelmRepository":
-        url = text_at(find_source(referenced(owner, source_ref), context).spec, "url")
+        url = text_at(find_source(referenced_name(owner, source_ref), context).spec, "url")
         if paths not in ([], ["values.yaml"]):
             raise OutOfReachError("files of values within a remote chart are not read")
         return remote_chart(RemoteChart(url, chart, text_at(spec, "version"))), []
@@ -272,7 +272,7 @@ def _has_value_at(values: Mapping[str, Any], path: str) -> bool:
 
 def _values_text(item: Item, reference: Mapping[str, Any], context: Context) -> str | None:
     """Return the text that an entry of `valuesFrom` names; None if it is optional and absent."""
-    name = referenced(item, reference)
+    name = referenced_name(item, reference)
     key = text_at(reference, "valuesKey") or VALUES_FILE
     provider = context.find(name)
     if provider is None and is_taken_as_absent(reference, context):
@@ -280,7 +280,7 @@ def _values_text(item: Item, reference: Mapping[str, Any], context: Context) -> 
     if provider is None or "sops" in provider.value:
         state = "not in the repository" if provider is None else "encrypted"
         raise OutOfReachError(f"some values are in a {name.kind} that is {state}")
-    text = content_of(provider).get(key)
+    text = data_entries_of(provider).get(key)
     if text is None and not reference.get("optional"):
         raise RenderError(f"{name.kind} {name.name} has no key {key}")
     return text

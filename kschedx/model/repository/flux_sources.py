@@ -26,11 +26,11 @@ from kschedx.model.repository.context import Context
 from kschedx.model.repository.git import repository_name
 from kschedx.model.repository.plain_values import format_scalar
 from kschedx.model.repository.problems import OutOfReachError, RenderError
-from kschedx.model.repository.source_fields import FIELDS, require_read
-from kschedx.model.repository.tree import ROOT, CopiedTree, IgnoringTree, Tree, within
+from kschedx.model.repository.source_fields import FIELDS, require_known_fields
+from kschedx.model.repository.tree import ROOT, CopiedTree, IgnoringTree, Tree, join_in_tree
 from kschedx.model.snapshot.custom_resources import mappings_in_list
 
-OWN_NAME: Final = "flux-system"
+FLUX_SYSTEM_SOURCE: Final = "flux-system"
 """The name of the GitRepository that Flux's installation creates.
 
 It is taken to mean the repository being checked, even if no file there defines it.
@@ -43,7 +43,7 @@ _DEFAULT_IGNORES: Final = """.github/ .circleci/ .travis.yml .gitlab-ci.yml appv
 """Patterns of the files that Flux leaves out of an artifact by default."""
 
 
-def content_of(item: Item) -> dict[str, str]:
+def data_entries_of(item: Item) -> dict[str, str]:
     """Return the entries of a ConfigMap or Secret, with a Secret's `data` decoded from base64."""
     data = mapping_or_empty(item.value.get("data"))
     entries = {key: format_scalar(value) for key, value in data.items()}
@@ -75,7 +75,7 @@ def is_taken_as_absent(reference: Mapping[str, Any], context: Context) -> bool:
     return is_absent
 
 
-def referenced(item: Item, reference: Mapping[str, Any]) -> Name:
+def referenced_name(item: Item, reference: Mapping[str, Any]) -> Name:
     """Return the object that a reference in `item` names, by default in `item`'s namespace."""
     namespace = text_at(reference, "namespace") or item.name.namespace
     return Name(text_at(reference, "kind"), namespace, text_at(reference, "name"))
@@ -89,7 +89,7 @@ def find_source(name: Name, context: Context) -> Item:
     source = context.find(name)
     if source is None:
         raise OutOfReachError(f"the {name.kind or 'source'} is not in the repository")
-    require_read(name.kind, source.spec, f"its {name.kind}")
+    require_known_fields(name.kind, source.spec, f"its {name.kind}")
     return source
 
 
@@ -111,7 +111,7 @@ def common_definition(items: Sequence[Item]) -> Item | None:
         agrees = fields == expected if item in definitions else fields.items() <= expected.items()
         if agrees:
             continue
-        if item.name.name == OWN_NAME:
+        if item.name.name == FLUX_SYSTEM_SOURCE:
             return None
         raise OutOfReachError(f"the repository defines the {item.name.kind} in several ways")
     return definitions[0]
@@ -132,7 +132,7 @@ def source_tree(item: Item, reference: Mapping[str, Any], path: str, context: Co
 
     `path` is a folder that the source should have. It helps to recognize this repository.
     """
-    name = referenced(item, reference)
+    name = referenced_name(item, reference)
     if name.kind == "ExternalArtifact":
         generator = find_source(name._replace(kind="ArtifactGenerator"), context)
         return _generated_artifact(generator, name, context)
@@ -140,7 +140,7 @@ def source_tree(item: Item, reference: Mapping[str, Any], path: str, context: Co
         raise OutOfReachError("it names no source, so it may be a patch")
     if name.kind != "GitRepository":
         raise OutOfReachError("a source that is no GitRepository is not read")
-    is_flux_system = name.name == OWN_NAME
+    is_flux_system = name.name == FLUX_SYSTEM_SOURCE
     spec = {} if is_flux_system and not context.find(name) else find_source(name, context).spec
     # Whatever its URL, flux-system is taken for this repository if the path exists here.
     if not spec or (is_flux_system and context.tree.is_folder(path)):
@@ -161,7 +161,7 @@ def _git_artifact(tree: Tree, sparse_folders: tuple[str, ...], ignore: str) -> T
     """
     rules: list[str] = []
     if sparse_folders:  # ignore everything, and then allow these folders again
-        rules = ["/*", *(f"!/{within(ROOT, folder)}/" for folder in sparse_folders)]
+        rules = ["/*", *(f"!/{join_in_tree(ROOT, folder)}/" for folder in sparse_folders)]
     rules += _DEFAULT_IGNORES.split()
     return IgnoringTree(tree, ".sourceignore", "\n".join(rules), ignore)
 
@@ -187,7 +187,7 @@ def _generated_artifact(generator: Item, name: Name, context: Context) -> Tree:
         exclusions = strings_in(rule.get("exclude"))
         for path, new_path in _copied_paths(tree, pattern, destination):
             if not any(matches(path, exclusion) for exclusion in exclusions):
-                files[within(ROOT, new_path)] = tree, path
+                files[join_in_tree(ROOT, new_path)] = tree, path
     return CopiedTree(files)
 
 
@@ -201,13 +201,13 @@ def _copied_paths(tree: Tree, pattern: str, destination: str) -> Iterator[tuple[
         file_name = pattern.rpartition("/")[2]
         yield pattern, (destination + file_name if is_into_folder else destination)
     elif tree.is_folder(pattern):  # as with cp -r, the folder itself is copied
-        folder = within(ROOT, pattern)
+        folder = join_in_tree(ROOT, pattern)
         parent = folder.rpartition("/")[0]
-        for path in tree.below(folder):
+        for path in tree.files_below(folder):
             yield path, f"./{destination}/{path[len(parent) :]}"
     else:  # the folders before the first wildcard are not copied
         fixed_prefix = re.split(r"[*?{]", pattern)[0]
         folder = fixed_prefix.rpartition("/")[0]
-        for path in tree.below(folder or ROOT):
+        for path in tree.files_below(folder or ROOT):
             if matches(path, pattern):
                 yield path, f"./{destination}/{path[len(folder) :]}"

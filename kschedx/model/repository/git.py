@@ -190,7 +190,7 @@ def remotes_of(root: Path) -> frozenset[str]:
     return frozenset()
 
 
-def own_branches(root: Path, base_ref: str | None) -> frozenset[str]:
+def work_tree_branches(root: Path, base_ref: str | None) -> frozenset[str]:
     """Return the branches for which the work tree stands in, if a source names one of them.
 
     They are the branch that is checked out, and those that it is likely to be merged into.

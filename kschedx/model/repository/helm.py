@@ -163,7 +163,7 @@ class HelmBuild(Build, dict=True, kw_only=True):
             raise RenderError("its release name is not valid")
         try:
             return self._render_marking_unknowns(
-                self.chart.complete(downloads, self.given_values())
+                self.chart.files_with_dependencies(downloads, self.given_values())
             )
         except OutOfReachError:
             # Even if the output cannot be known, a syntax error can be reported.

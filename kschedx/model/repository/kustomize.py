@@ -28,7 +28,7 @@ from kschedx.model.repository.builds import (
     is_namespaced,
     items_in,
     mapping_or_empty,
-    parsed,
+    parse_documents,
 )
 from kschedx.model.repository.downloads import Downloads
 from kschedx.model.repository.helm import HelmBuild
@@ -45,7 +45,7 @@ from kschedx.model.repository.programs import (
     run,
     temporary_copy,
 )
-from kschedx.model.repository.tree import ROOT, File, Tree, within
+from kschedx.model.repository.tree import ROOT, File, Tree, join_in_tree
 from kschedx.model.repository.variables import Variables
 from kschedx.model.snapshot.custom_resources import mappings_in_list
 from kschedx.model.snapshot.files.unrendered import KUSTOMIZATION_FILES, tool_for
@@ -102,7 +102,7 @@ class KustomizeBuild(Build, dict=True, kw_only=True):
     @property
     def own_file(self) -> str:
         """The outermost kustomization file in the repository; empty if it is generated."""
-        paths = (within(self.folder, name) for name in KUSTOMIZATION_FILES)
+        paths = (join_in_tree(self.folder, name) for name in KUSTOMIZATION_FILES)
         return next((self.files[path].origin for path in paths if path in self.files), "")
 
     def render(self, downloads: Downloads) -> list[Item]:
@@ -113,7 +113,7 @@ class KustomizeBuild(Build, dict=True, kw_only=True):
             path: file.content for path, file in self.files.items() if path not in self.rewritten
         }
         for path, chart in self.charts.items():
-            files[path] = as_documents([item.value for item in chart.render(downloads)])
+            files[path] = as_yaml_documents([item.value for item in chart.render(downloads)])
         try:
             output = self._run_kustomize({**files, **self.rewritten})
         except ProgramError as error:
@@ -134,7 +134,7 @@ class KustomizeBuild(Build, dict=True, kw_only=True):
         """Raise RenderError for a file that is not YAML. kustomize does not name a broken patch."""
         for path, file in self.files.items():
             if path.endswith((".yaml", ".yml")) and b"{{" not in file.content:
-                parsed(file.content, path)
+                parse_documents(file.content, path)
 
     def _run_kustomize(self, files: Mapping[str, bytes]) -> bytes:
         """Return kustomize's output. If a build with gaps fails, try again more leniently."""
@@ -171,7 +171,7 @@ class KustomizeBuild(Build, dict=True, kw_only=True):
                     f"{join_names(names)} {inflect(len(names), 'is', 'are')} not defined, "
                     "which Flux refuses since kustomize-controller 1.9"
                 )
-            text = self.variables.in_object(text)
+            text = self.variables.substitute_in_object(text)
         items = items_in(text, str(self.name))
         return (replace(self._with_source(item), doubt=doubt) for item in items)
 
@@ -185,7 +185,7 @@ class KustomizeBuild(Build, dict=True, kw_only=True):
             metadata["annotations"] = annotations
         # A generated object has no `path`. `configuredIn` is the file that has its generator.
         path = text_at(origin, "path") or text_at(origin, "configuredIn")
-        file = self.files.get(within(self.folder, path))
+        file = self.files.get(join_in_tree(self.folder, path))
         source = _find_object_in(file, item.name) if file and file.origin else None
         return Item(item.value | {"metadata": metadata}, source)
 
@@ -232,7 +232,7 @@ def kustomize(files: Mapping[str, bytes], folder: str) -> bytes:
         return run(command, copy, empty_environment(copy))
 
 
-def as_documents(values: Sequence[Any]) -> bytes:
+def as_yaml_documents(values: Sequence[Any]) -> bytes:
     """Return values as a YAML file with one document for each."""
     # The leading comment keeps kustomize from reading the whole file as one JSON value.
     return b"# kschedx\n" + b"\n---\n".join(map(as_json, values)) + b"\n"
@@ -244,13 +244,13 @@ def kustomization_in(tree: Tree, folder: str) -> tuple[str, dict[str, Any]] | No
     Raises NotRenderedError.
     """
     for name in KUSTOMIZATION_FILES:
-        path = within(folder, name)
+        path = join_in_tree(folder, name)
         if file := tree.file(path):
             return path, first_mapping(file, path)
     return None
 
 
-def with_named(entries: Any, changes: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
+def merge_by_name(entries: Any, changes: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
     """Merge `changes` into a list such as `images`, whose entries are identified by `name`."""
     by_name = {text_at(entry, "name"): entry for entry in mappings_in_list(entries)}
     for change in changes:

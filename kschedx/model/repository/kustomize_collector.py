@@ -1,10 +1,10 @@
 """Collects and inspects the files that a kustomization needs, before kustomize runs.
 
 kustomize fetches URLs, reads any folder and can start programs, which is not safe for an untrusted
-repository. So `Collector` follows each entry itself, and prepares a temporary *copy* with only the
-files that it has inspected. Each kustomization is written anew for that copy. A piece that cannot
-be read, such as a remote resource without --download, is left out as a *gap*. A problem that makes
-the whole build fail is kept as its *refusal*.
+repository. So `KustomizeCollector` follows each entry itself, and prepares a temporary *copy* with
+only the files that it has inspected. Each kustomization is written anew for that copy. A piece that
+cannot be read, such as a remote resource without --download, is left out as a *gap*. A problem that
+makes the whole build fail is kept as its *refusal*.
 
 Upstream: kustomize api/types/kustomization.go and api/internal/builtins (v5.8.1).
 """
@@ -27,29 +27,33 @@ from kschedx.model.repository.builds import (
     Name,
     as_json,
     mapping_or_empty,
-    parsed,
+    parse_documents,
     strings_in,
 )
 from kschedx.model.repository.charts import VALUES_FILE, local_chart, remote_chart
 from kschedx.model.repository.downloads import Downloads, RemoteChart
 from kschedx.model.repository.helm import HelmBuild, capability_options
-from kschedx.model.repository.kustomize import KustomizeBuild, as_documents, kustomization_in
+from kschedx.model.repository.kustomize import KustomizeBuild, as_yaml_documents, kustomization_in
 from kschedx.model.repository.problems import (
     UNKNOWN_VARIABLE,
     NotRenderedError,
     OutOfReachError,
     RenderError,
 )
-from kschedx.model.repository.source_fields import require_read, spelling, unread_fields
-from kschedx.model.repository.tree import ROOT, File, Tree, parent_folder, within
+from kschedx.model.repository.source_fields import (
+    key_as_in_table,
+    require_known_fields,
+    unlisted_fields,
+)
+from kschedx.model.repository.tree import ROOT, File, Tree, join_in_tree, parent_folder
 from kschedx.model.snapshot.custom_resources import list_or_empty, mappings_in_list
 from kschedx.model.snapshot.files.kustomization_paths import (
-    FILES,
-    FILES_OF_PLUGIN,
-    PLUGINS,
-    RESOURCES,
-    settings_in,
-    texts_in,
+    FILE_FIELDS,
+    PLUGIN_FIELDS,
+    PLUGIN_FILE_FIELDS,
+    RESOURCE_FIELDS,
+    mappings_in_fields,
+    strings_in_fields,
 )
 from kschedx.model.snapshot.files.sources import ENCRYPTED, is_encrypted
 from kschedx.model.snapshot.files.unrendered import KUSTOMIZATION, KUSTOMIZATION_FILES
@@ -76,7 +80,7 @@ _PLUGIN_NOT_RUN: Final = "a plugin of kustomize is not run"
 _MAX_KUSTOMIZATIONS: Final = 5_000
 
 
-class Collector:
+class KustomizeCollector:
     """Follows one kustomization to all the files that it needs. Use it for only one `build`.
 
     In the private methods, `place` is the location of the kustomization file that is being read.
@@ -118,7 +122,11 @@ class Collector:
         `value` may differ from the file in the folder, since Flux and Argo CD edit that.
         """
         path_and_content = kustomization_in(tree, folder)
-        path = path_and_content[0] if path_and_content else within(folder, KUSTOMIZATION_FILES[0])
+        path = (
+            path_and_content[0]
+            if path_and_content
+            else join_in_tree(folder, KUSTOMIZATION_FILES[0])
+        )
         # This makes kustomize annotate each object with the file that it comes from.
         build_metadata = [*strings_in(value.get("buildMetadata")), "originAnnotations"]
         self._collect_kustomization(
@@ -147,15 +155,15 @@ class Collector:
         self._rewritten[place.copy] = b""
         self._keep_kustomization(place)
         # kustomize ignores the case of keys, so they are normalized before they are inspected.
-        content = {spelling(KUSTOMIZATION, key): part for key, part in value.items()}
+        content = {key_as_in_table(KUSTOMIZATION, key): part for key, part in value.items()}
         with self._recording_refusal():
-            unknown_fields = unread_fields(KUSTOMIZATION, content)
+            unknown_fields = unlisted_fields(KUSTOMIZATION, content)
             self._unknown_keys += (name for name in unknown_fields if "." not in name)
-            require_read(KUSTOMIZATION, content, place.path)
+            require_known_fields(KUSTOMIZATION, content, place.path)
         for key in content.keys() & {"configMapGenerator", "secretGenerator"}:
             if isinstance(content[key], list):
                 content[key] = [self._without_urls(place, generator) for generator in content[key]]
-        self._keep_named_files(place, content, FILES)
+        self._keep_named_files(place, content, FILE_FIELDS)
 
         # kschedx runs helm itself, and gives kustomize the output as a plain resource.
         chart_home = text_at(content.pop("helmGlobals", None), "chartHome")
@@ -164,7 +172,7 @@ class Collector:
             for entry in mappings_in_list(content.pop("helmCharts", []))
         ]
         for key, entries in content.items():
-            if key in (*RESOURCES, *PLUGINS):
+            if key in (*RESOURCE_FIELDS, *PLUGIN_FIELDS):
                 content[key] = list(self._collect_entries(place, key, entries, charts))
         for number, entry in enumerate(charts):
             with self._recording_refusal():
@@ -200,7 +208,7 @@ class Collector:
         for entry in strings_in(entries):
             with self._recording_refusal():
                 try:
-                    if key in PLUGINS:
+                    if key in PLUGIN_FIELDS:
                         yield self._collect_plugin(place, entry, charts)
                     else:
                         yield self._collect_resource(place, entry)
@@ -252,7 +260,7 @@ class Collector:
         if url.startswith("github.com/"):
             url = f"https://{url}"
         tree = self._downloads.repository(url, revision)
-        return _Location(tree, _generated_path(f"{url} {revision}"), within(ROOT, path))
+        return _Location(tree, _generated_path(f"{url} {revision}"), join_in_tree(ROOT, path))
 
     def _collect_plugin(self, place: _Location, entry: str, charts: list[dict[str, Any]]) -> str:
         """Collect a generator, transformer or validator, and return the entry for the copy.
@@ -266,7 +274,7 @@ class Collector:
                 chart = {
                     key: value for key, value in config.items() if key not in _GENERATOR_ONLY_FIELDS
                 }
-                require_read(KUSTOMIZATION, {"helmCharts": chart}, place.path)
+                require_known_fields(KUSTOMIZATION, {"helmCharts": chart}, place.path)
                 charts.append(config)
             else:
                 configs.append(config)
@@ -277,9 +285,9 @@ class Collector:
             runs_function = b"/function" in as_json(config.get("metadata"))
             if config.get("apiVersion") != "builtin" or runs_helm or runs_function:
                 raise OutOfReachError(_PLUGIN_NOT_RUN)
-            self._keep_named_files(place, config, FILES_OF_PLUGIN)
+            self._keep_named_files(place, config, PLUGIN_FILE_FIELDS)
         path = _generated_path(f"{place.copy} {entry}") + ".yaml"
-        self._rewritten[path] = as_documents(configs)
+        self._rewritten[path] = as_yaml_documents(configs)
         return place.reference(path)
 
     def _plugin_configs(
@@ -290,7 +298,7 @@ class Collector:
             yield from _mappings_in_yaml(entry.encode(), place.path)
             return
         # The limit on the depth also ends a cycle.
-        if _URL.match(entry) or depth > len(PLUGINS):
+        if _URL.match(entry) or depth > len(PLUGIN_FIELDS):
             raise OutOfReachError(_PLUGIN_NOT_RUN)
         target = place.beside(entry)
         if path_and_content := kustomization_in(target.tree, target.path):
@@ -313,12 +321,12 @@ class Collector:
         `field` is the field of the kustomization in which `value` stands, in lower case, such as
         "secretgenerator". The values of `literals` are remembered as secrets.
         """
-        for entry in texts_in(value, keys):
+        for entry in strings_in_fields(value, keys):
             with self._recording_refusal():
                 self._keep_named_file(place, entry, field)
-        for key, settings in settings_in(value):
-            self._keep_named_files(place, settings, FILES_OF_PLUGIN, key)
-        literals = texts_in(value, ("literals",))
+        for key, settings in mappings_in_fields(value):
+            self._keep_named_files(place, settings, PLUGIN_FILE_FIELDS, key)
+        literals = strings_in_fields(value, ("literals",))
         self._secrets.update(literal.rpartition("=")[2] for literal in literals)
 
     def _keep_named_file(self, place: _Location, entry: str, field: str) -> None:
@@ -380,7 +388,7 @@ class Collector:
         if not self._downloads.is_allowed:
             try:
                 # This raises if the chart or an enabled dependency needs a download.
-                chart.complete(self._downloads, build.given_values())
+                chart.files_with_dependencies(self._downloads, build.given_values())
             except OutOfReachError as error:
                 self._included.update(build.used)
                 self._add_gap(place, str(error))
@@ -395,7 +403,9 @@ class Collector:
 
         `defaults` is the chart's own values.yaml; None if it is not at hand.
         """
-        files = [self._values_file(place, path) for path in texts_in(entry, ("valuesfile",))]
+        files = [
+            self._values_file(place, path) for path in strings_in_fields(entry, ("valuesfile",))
+        ]
         inline = mapping_or_empty(entry.get("valuesInline"))
         merge_mode = entry.get("valuesMerge") if inline else ""
         inline_file = File(as_json(inline))
@@ -454,7 +464,7 @@ def _is_inline(entry: str) -> bool:
 
 
 def _mappings_in_yaml(content: bytes, name: str) -> list[dict[str, Any]]:
-    return mappings_in_list([document.value for document in parsed(content, name)])
+    return mappings_in_list([document.value for document in parse_documents(content, name)])
 
 
 def files_of_kustomization(tree: Tree, folder: str, server: Release) -> list[File]:
@@ -463,7 +473,7 @@ def files_of_kustomization(tree: Tree, folder: str, server: Release) -> list[Fil
     if path_and_content is None:
         return []
     _, content = path_and_content
-    collector = Collector(Downloads(allowed=False), server)
+    collector = KustomizeCollector(Downloads(allowed=False), server)
     build = collector.build(tree, folder, content, Name(KUSTOMIZATION, "", folder), Source(""))
     return [file for file in build.files.values() if file.origin]
 
@@ -476,12 +486,12 @@ class _Location:
         self.mount = mount
         """The folder of the copy in which the files of `tree` are placed."""
         self.path = path
-        self.copy = within(mount, path)
+        self.copy = join_in_tree(mount, path)
         """The path in the temporary copy."""
 
     def beside(self, entry: str) -> _Location:
         """Resolve a path relative to this file. Raises OutOfReachError if it leaves the tree."""
-        return _Location(self.tree, self.mount, within(parent_folder(self.path), entry))
+        return _Location(self.tree, self.mount, join_in_tree(parent_folder(self.path), entry))
 
     def reference(self, copy: str) -> str:
         """Return the entry with which the kustomization at this location names a path of the copy.

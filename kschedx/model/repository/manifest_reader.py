@@ -2,7 +2,7 @@
 
 The input is the cluster's *builds*: runs of kustomize or Helm, and folders of plain files. With
 --base-ref, each has a `new` version and an `old` one from that commit, the *base*. Whatever gives
-no manifest is reported, either as `Unread` (not checked, such as an encrypted file) or as
+no manifest is reported, either as `SkippedInput` (not checked, such as an encrypted file) or as
 `Unrendered` (an error, such as a chart that fails). An error that the base has too is not blamed on
 the change.
 """
@@ -30,8 +30,8 @@ from kschedx.model.repository.problems import (
     RenderError,
     SetupError,
 )
-from kschedx.model.repository.rendering import DECLARATIONS, Output, Rendering
-from kschedx.model.repository.repository import Rendered, Repository
+from kschedx.model.repository.rendering import BUILDS_BY_DECLARATION_KIND, BuildOutput, Rendering
+from kschedx.model.repository.repository import RenderedRoot, Repository
 from kschedx.model.repository.roots import FILE, FOLDER
 from kschedx.model.repository.tree import ROOT
 from kschedx.model.repository.unknown_values import (
@@ -41,19 +41,19 @@ from kschedx.model.repository.unknown_values import (
     values_files_near,
 )
 from kschedx.model.snapshot.files.manifest import Manifest, ManifestKey
-from kschedx.model.snapshot.files.manifest_builder import Unread
+from kschedx.model.snapshot.files.manifest_builder import SkippedInput
 from kschedx.model.snapshot.files.manifests import (
     Deployer,
     Manifests,
-    error_in,
-    has_pods,
+    find_read_error,
     manifests_of,
+    mentions_kind_with_pods,
 )
-from kschedx.model.snapshot.files.sources import ENCRYPTED, Document, in_utf_8
+from kschedx.model.snapshot.files.sources import ENCRYPTED, Document, to_utf_8
 from kschedx.model.snapshot.files.unrendered import HELMFILE, VARIABLE, Unrendered
 from kschedx.model.snapshot.snapshot import Source
 
-Around = Sequence[tuple[Build, Item]]
+SurroundingObjects = Sequence[tuple[Build, Item]]
 """Objects of unchanged builds, which are added as context to the new manifests and to the base."""
 
 
@@ -73,7 +73,10 @@ class ManifestReader:
         self._skips_strays = skips_others or any(root.tool != FOLDER for root in repository.roots)
 
     def read(
-        self, cluster: ClusterBuilds, others: Sequence[Document] = (), around: Around = ()
+        self,
+        cluster: ClusterBuilds,
+        others: Sequence[Document] = (),
+        around: SurroundingObjects = (),
     ) -> Manifests:
         """Return a cluster's manifests. `others` are further documents, such as standard input.
 
@@ -83,7 +86,7 @@ class ManifestReader:
         return self._read_builds(builds, others, around)
 
     def read_change(
-        self, cluster: ClusterBuilds, new: Manifests, around: Around = ()
+        self, cluster: ClusterBuilds, new: Manifests, around: SurroundingObjects = ()
     ) -> tuple[Manifests, Manifests]:
         """Return the manifests after and before the change. `new` is the result of `read`.
 
@@ -103,7 +106,7 @@ class ManifestReader:
         )
         return new, replace(base, unrendered=())
 
-    def broken_values(self, roots: Sequence[Rendered]) -> Iterator[Unrendered]:
+    def broken_values(self, roots: Sequence[RenderedRoot]) -> Iterator[Unrendered]:
         """Yield an error for each invalid file of values that no build reads.
 
         An example is a values-prod.yaml beside a chart that was rendered with only its defaults. A
@@ -115,7 +118,7 @@ class ManifestReader:
                 is_tolerated = self._skips_others or path in broken_in_base
                 if is_tolerated or self._repository.is_excluded(path):
                     continue
-                source = self.shown(error.source)
+                source = self.with_shown_path(error.source)
                 _, reason = _split_message(str(error), path)
                 yield Unrendered(FILE, source.file, source, reason)
 
@@ -128,10 +131,10 @@ class ManifestReader:
             old = part.rendered.old.builds.get(part.name)
             if new and old:
                 same = new.files.items() & old.files.items()
-                yield from (self._repository.shown(path) for path, _ in same)
+                yield from (self._repository.display_path(path) for path, _ in same)
 
     def _read_base(
-        self, cluster: ClusterBuilds, broken_files: Collection[str], around: Around
+        self, cluster: ClusterBuilds, broken_files: Collection[str], around: SurroundingObjects
     ) -> Manifests:
         """Return the manifests before the change, as far as they can be rendered and read.
 
@@ -141,11 +144,11 @@ class ManifestReader:
         builds = [
             (part.rendered.old, part.name)
             for part in cluster.parts
-            if not part.rendered.is_unknown(part.name) and part.rendered.old
+            if not part.rendered.has_unknown_objects(part.name) and part.rendered.old
         ]
         left_out: set[Name | str] = set(broken_files)
         for part in cluster.parts:
-            output = part.rendered.new.outputs.get(part.name, Output())
+            output = part.rendered.new.outputs.get(part.name, BuildOutput())
             left_out.update(item.name for item in output.items if not item.is_known)
             left_out.update(_objects_lost_in_new_gaps(part))
         manifests = self._read_builds(builds, (), around, without=left_out)
@@ -175,7 +178,7 @@ class ManifestReader:
             if failure.tool != FILE
         ]
         for rendering, name in builds:
-            if isinstance(rendering.outputs.get(name, Output()).error, OutOfReachError):
+            if isinstance(rendering.outputs.get(name, BuildOutput()).error, OutOfReachError):
                 names.append(str(shown_name(self._repository, name)))
         if not names:
             return ()
@@ -194,7 +197,7 @@ class ManifestReader:
         self,
         builds: Sequence[tuple[Rendering, Name]],
         others: Sequence[Document],
-        around: Around,
+        around: SurroundingObjects,
         *,
         without: Collection[Name | str] = (),
     ) -> Manifests:
@@ -203,7 +206,7 @@ class ManifestReader:
         `without` has the names of objects, and the paths of plain files, that are left out.
         """
         plain_files = list(others)
-        problems = list[Unread | Unrendered]()
+        problems = list[SkippedInput | Unrendered]()
         items: dict[Name, tuple[Build, Item]] = {}
         notes: list[str] = []
         numbers = count()
@@ -216,7 +219,7 @@ class ManifestReader:
                 documents = self._plain_documents(build, problems)
                 plain_files += (document for document in documents if document.name not in without)
                 continue
-            output = rendering.outputs.get(name, Output())
+            output = rendering.outputs.get(name, BuildOutput())
             problems += self._problems(build, output)
             build_items = {
                 _identity_of(item, next(numbers)): (build, item)
@@ -247,7 +250,7 @@ class ManifestReader:
         deployers = {
             self._key_of(item): _deployer(build, item) for build, item in (*around, *items.values())
         }
-        unread = [problem for problem in problems if isinstance(problem, Unread)]
+        unread = [problem for problem in problems if isinstance(problem, SkippedInput)]
         unrendered = [problem for problem in problems if isinstance(problem, Unrendered)]
         warnings = (*manifests.written.warnings, *dict.fromkeys(notes))
         return replace(
@@ -261,7 +264,7 @@ class ManifestReader:
 
     def _report_overwritten(
         self, earlier: tuple[Build, Item], later: tuple[Build, Item]
-    ) -> Iterator[Unread]:
+    ) -> Iterator[SkippedInput]:
         """Report the earlier of two versions of a workload as not checked, if they conflict."""
         build, item = earlier
         later_build, later_item = later
@@ -275,8 +278,8 @@ class ManifestReader:
             why = printable(
                 f"{later_name} defines {item.name} too, and only that version is checked"
             )
-            source = self.shown(item.source or build.source)
-            yield Unread(f"part of {name.kind}", name.namespace, name.name, source, why)
+            source = self.with_shown_path(item.source or build.source)
+            yield SkippedInput(f"part of {name.kind}", name.namespace, name.name, source, why)
 
     def _key_of(self, item: Item) -> Name:
         """Return the name under which `Manifests.deployer` looks an object up."""
@@ -286,14 +289,14 @@ class ManifestReader:
         return item.name._replace(namespace=namespace)
 
     def _plain_documents(
-        self, build: PlainFiles, problems: list[Unread | Unrendered]
+        self, build: PlainFiles, problems: list[SkippedInput | Unrendered]
     ) -> Iterator[Document]:
         """Yield each valid file of a plain folder, and add the invalid ones to `problems`."""
         for path, file in build.files.items():
-            name = self._repository.shown(path)
-            is_named = path in self._repository.named
+            name = self._repository.display_path(path)
+            is_named = path in self._repository.named_paths
             try:
-                document = Document(name, in_utf_8(file.content, name), discovered=not is_named)
+                document = Document(name, to_utf_8(file.content, name), discovered=not is_named)
                 # Reading the file alone finds its error, which would otherwise end the whole check.
                 manifests_of([document], self._namespace, skip_others=self._skips_strays)
                 _require_separate_objects(document)
@@ -305,23 +308,25 @@ class ManifestReader:
             else:
                 yield document
 
-    def _problems(self, build: Build, output: Output) -> Iterator[Unread | Unrendered]:
+    def _problems(self, build: Build, output: BuildOutput) -> Iterator[SkippedInput | Unrendered]:
         """Yield a report for a build's error, or else for each piece that it had to leave out."""
         name = shown_name(self._repository, build.name)
-        source = self.shown(build.source)
+        source = self.with_shown_path(build.source)
         if isinstance(output.error, ParseError):
-            source = self.shown(output.error.source)
+            source = self.with_shown_path(output.error.source)
         if output.error is None:
             for gap in build.gaps:
-                place = self.shown(Source(gap.file, 1, 1)) if gap.file else source
-                yield Unread(f"part of {name.kind}", name.namespace, name.name, place, gap.why)
+                place = self.with_shown_path(Source(gap.file, 1, 1)) if gap.file else source
+                yield SkippedInput(
+                    f"part of {name.kind}", name.namespace, name.name, place, gap.why
+                )
         elif isinstance(output.error, ExcludedError):
             return
         elif self._skips_others or isinstance(output.error, OutOfReachError):
             command: tuple[str, ...] = ()
             if name.kind == HELMFILE:  # kschedx never runs helmfile, but tells the user how to
                 command = ("helmfile", "--quiet", "--file", name.name, "template")
-            yield Unread(*name, source, str(output.error), command)
+            yield SkippedInput(*name, source, str(output.error), command)
         else:
             qualified_name = f"{name.namespace}/{name.name}" if name.namespace else name.name
             lacks_program = isinstance(output.error, SetupError)
@@ -334,48 +339,54 @@ class ManifestReader:
         """Return a hint on how to check a chart with values, naming files that may have them."""
         repository = self._repository
         folder = chart.name.name
-        hint = f"if the chart needs values, check {repository.shown(folder)} with --values FILE"
-        files = [repository.shown(path) for path in values_files_near(folder, repository.tree)]
+        hint = (
+            f"if the chart needs values, check {repository.display_path(folder)} with --values FILE"
+        )
+        files = [
+            repository.display_path(path) for path in values_files_near(folder, repository.tree)
+        ]
         return printable(f"{hint}, such as {join_names(files, 'or')}" if files else hint)
 
     def _rendered_documents(
-        self, items: Iterable[tuple[Build, Item]], problems: list[Unread | Unrendered]
+        self, items: Iterable[tuple[Build, Item]], problems: list[SkippedInput | Unrendered]
     ) -> Iterator[Document]:
         """Yield each rendered object that can be checked, and add the others to `problems`."""
         for build, item in items:
-            source = self.shown(item.source or build.source)
+            source = self.with_shown_path(item.source or build.source)
             # An object such as a HelmRelease has a build of its own, which is checked in its place.
-            is_declaration = (item.group, item.name.kind) in DECLARATIONS
+            is_declaration = (item.group, item.name.kind) in BUILDS_BY_DECLARATION_KIND
             if item.doubt and (item.is_known or not is_declaration):
                 kind = f"part of {item.name.kind}" if item.is_known else item.name.kind
                 problems.append(
-                    Unread(kind, item.name.namespace, item.name.name, source, item.doubt)
+                    SkippedInput(kind, item.name.namespace, item.name.name, source, item.doubt)
                 )
             if is_declaration or not item.is_known:
                 continue
             text = as_json(item.value)
             if "sops" in item.value:  # encrypted, which is worth a report only if it makes pods
-                if has_pods(text) or makes_pods(item.group, item.name.kind, item.spec):
-                    problems.append(Unread(*item.name, source, ENCRYPTED))
+                if mentions_kind_with_pods(text) or makes_pods(
+                    item.group, item.name.kind, item.spec
+                ):
+                    problems.append(SkippedInput(*item.name, source, ENCRYPTED))
                 continue
             # With these line breaks, messages about the object name the line of its source.
             document = Document(source.file, b"\n" * (source.line - 1) + text)
-            error = error_in(document, skips_patches=False)
+            error = find_read_error(document, skips_patches=False)
             if error is None:
                 yield document
             elif error.code == "template-not-rendered" or VARIABLE.search(text.decode()):
-                problems.append(Unread(*item.name, source, UNKNOWN_VARIABLE))
+                problems.append(SkippedInput(*item.name, source, UNKNOWN_VARIABLE))
             elif error.code == "incomplete-manifest" and _is_partial_apply(item):
                 why = "it is applied server-side, to an object that the repository does not show"
-                problems.append(Unread(*item.name, source, why))
+                problems.append(SkippedInput(*item.name, source, why))
             else:
                 # Report it as a failure of the build, at the position of the object.
                 at_object = replace(build, source=item.source or build.source)
                 problems += self._problems(at_object, _invalid_output(error, source))
 
-    def shown(self, source: Source) -> Source:
+    def with_shown_path(self, source: Source) -> Source:
         """Return a position in the repository with its path as the user would write it."""
-        return replace(source, file=self._repository.shown(source.file or ROOT))
+        return replace(source, file=self._repository.display_path(source.file or ROOT))
 
 
 def _broken_values(rendering: Rendering) -> Iterator[tuple[str, ParseError]]:
@@ -403,7 +414,7 @@ def _followed_declarations(builds: Sequence[tuple[Rendering, Name]]) -> set[Name
 
 def _is_followed(group: str, name: Name, followed: Collection[Name]) -> bool:
     """Return whether a custom resource was turned into builds, which are checked in its place."""
-    if (group, name.kind) not in DECLARATIONS:
+    if (group, name.kind) not in BUILDS_BY_DECLARATION_KIND:
         return False
     # As it is written, the object may state no namespace.
     return name in followed or name._replace(namespace="") in followed
@@ -415,7 +426,7 @@ def _require_separate_objects(document: Document) -> None:
     kustomize refuses such a file, and other tools lose the first object.
     """
     # A template may have two objects of which it renders only one.
-    if b"{{" in document.content and error_in(document):
+    if b"{{" in document.content and find_read_error(document):
         return
     # The top-level keys of the current document, and the line in which each occurs a second time.
     seen = set[bytes]()
@@ -446,7 +457,7 @@ def _removed_kustomizations(cluster: ClusterBuilds) -> Iterator[ManifestKey]:
         old = part.rendered.old
         name = part.name
         is_removed = name.kind == "Kustomization" and name not in part.rendered.new.builds
-        if is_removed and old and old.outputs.get(name, Output()).items:
+        if is_removed and old and old.outputs.get(name, BuildOutput()).items:
             yield f"{name.kind}.{old.declarations[name].item.group}", name.namespace, name.name
 
 
@@ -484,7 +495,7 @@ def _deployer(build: Build, item: Item) -> Deployer:
         has_waves=flux_tool is None,
         is_server_side=FLUX.mark in build.labels,
         creates_namespace=build.creates_namespace,
-        kept_fields=tuple(field.path for field in build.kept_fields if field.is_of(item)),
+        kept_fields=tuple(field.path for field in build.kept_fields if field.applies_to(item)),
     )
 
 
@@ -504,15 +515,15 @@ def _split_message(message: str, file: str) -> tuple[int, str]:
     return int(prefix[1] or 1), message[prefix.end() :]
 
 
-def _invalid_output(error: KschedxError, source: Source) -> Output:
+def _invalid_output(error: KschedxError, source: Source) -> BuildOutput:
     """Return the failed output of a build that has rendered an invalid object."""
     _, reason = _split_message(error.message, source.file)
-    return Output(error=RenderError(f"its output is not valid: {reason}"))
+    return BuildOutput(error=RenderError(f"its output is not valid: {reason}"))
 
 
-def _unread_for_old_failure(failure: Unrendered) -> Unread:
+def _unread_for_old_failure(failure: Unrendered) -> SkippedInput:
     why = f"as in the base, {failure.why or 'it must be rendered first'}"
-    return Unread(failure.tool, "", failure.folder, failure.source, why)
+    return SkippedInput(failure.tool, "", failure.folder, failure.source, why)
 
 
 def _objects_lost_in_new_gaps(part: Part) -> set[Name]:

@@ -59,7 +59,7 @@ def secrets_in(text: str) -> set[str]:
     return {value for value in values if len(value) >= _MIN_SECRET_LENGTH} - _NOT_SECRET
 
 
-def masked(text: str, secrets: Iterable[str]) -> str:
+def mask_secrets(text: str, secrets: Iterable[str]) -> str:
     """Replace these secrets in a text by "***", and also each word that has one in base64."""
     # The longest secret goes first, so that a shorter one inside it does not leave the rest bare.
     long_enough = (secret for secret in secrets if len(secret) >= _MIN_SECRET_LENGTH)
@@ -113,7 +113,7 @@ def safe_message(program: str, errors: str, secrets: Iterable[str]) -> str:
 
     `errors` is what the program has written to its standard error.
     """
-    errors = masked(errors, secrets)
+    errors = mask_secrets(errors, secrets)
     start = max(errors.find("Error: "), errors.find("error: "), 0)  # warnings come first
     text = errors[start:].partition("\n\nUse --debug")[0]  # helm appends that hint
     text = _ERROR_PREFIX.sub("", text, count=1)

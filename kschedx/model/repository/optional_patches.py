@@ -12,7 +12,7 @@ from typing import Any
 
 from kschedx.model.ecosystem.custom_resources import text_at
 from kschedx.model.repository.builds import as_json, items_in, strings_in
-from kschedx.model.repository.tree import parent_folder, within
+from kschedx.model.repository.tree import join_in_tree, parent_folder
 from kschedx.model.snapshot.custom_resources import mappings_in_list
 
 
@@ -41,7 +41,7 @@ def _with_targets(
     """
     if patch.get("target"):
         return [patch]
-    path = within(parent_folder(kustomization_path), text_at(patch, "path"))
+    path = join_in_tree(parent_folder(kustomization_path), text_at(patch, "path"))
     content = files.get(path) or text_at(patch, "patch").encode(errors="replace")
     targeted = []
     for item in items_in(content, path, as_kustomize=True):

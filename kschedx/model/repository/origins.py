@@ -22,11 +22,11 @@ from kschedx.model.repository.builds import Build, Item, Name
 from kschedx.model.repository.clusters import ClusterBuilds, Part
 from kschedx.model.repository.plain_values import format_scalar, value_in
 from kschedx.model.repository.problems import NotRenderedError
-from kschedx.model.repository.rendering import Output, Renderer, Rendering
+from kschedx.model.repository.rendering import BuildOutput, Renderer, Rendering
 from kschedx.model.repository.repository import Repository
 from kschedx.model.snapshot.files.field_path import Address
 
-Edits = Mapping[str, bytes]
+FileEdits = Mapping[str, bytes]
 """The new content of each edited file, by its path. Edits are never written to the disk here."""
 _MAX_PLACES: Final = 200
 """The most places that are probed in one rendering."""
@@ -65,27 +65,27 @@ class RenderedObject(Record):
     item: Item
 
     @property
-    def chain(self) -> list[Build]:
+    def build_chain(self) -> list[Build]:
         """The object's own build, followed by the builds that it depends on, the nearest first."""
         rendering = self.part.rendered.new
-        return [rendering.builds[name] for name in rendering.chain(self.part.name)]
+        return [rendering.builds[name] for name in rendering.dependency_chain(self.part.name)]
 
     @property
     def in_base(self) -> Item | None:
         """The same object as rendered from the base; None if there is none."""
         old = self.part.rendered.old
-        items = old.outputs.get(self.part.name, Output()).items if old else ()
+        items = old.outputs.get(self.part.name, BuildOutput()).items if old else ()
         return next((item for item in items if item.name == self.item.name), None)
 
 
-def find_subject(cluster: ClusterBuilds, name: Name) -> RenderedObject | None:
+def find_rendered_object(cluster: ClusterBuilds, name: Name) -> RenderedObject | None:
     """Return the last rendered object of a cluster that has this name; None if there is none.
 
     An object also matches if its manifest has no namespace, or if `name` begins with its
     `generateName`.
     """
     for part in reversed(cluster.parts):
-        for item in reversed(part.rendered.new.outputs.get(part.name, Output()).items):
+        for item in reversed(part.rendered.new.outputs.get(part.name, BuildOutput()).items):
             written = item.name
             is_generated = "name" not in item.value["metadata"]
             if is_generated:
@@ -97,7 +97,7 @@ def find_subject(cluster: ClusterBuilds, name: Name) -> RenderedObject | None:
     return None
 
 
-class Origins:
+class FieldTracer:
     """Renders a repository with some files edited, to learn which line sets which field.
 
     In the methods, `subject` is the object whose field is traced, and `address` holds the keys and
@@ -108,32 +108,34 @@ class Origins:
         self.repository = repository
         self._renderer = renderer
 
-    def text(self, file: str, edits: Edits) -> str:
+    def file_text(self, file: str, edits: FileEdits) -> str:
         """Return the text of a file after `edits`; empty if the file does not exist."""
-        edited_file = self.repository.edited(edits).file(file)
+        edited_file = self.repository.edited_tree(edits).file(file)
         return edited_file.content.decode(errors="surrogateescape") if edited_file else ""
 
-    def rendering(self, subject: RenderedObject, edits: Edits) -> Rendering:
+    def start_rendering(self, subject: RenderedObject, edits: FileEdits) -> Rendering:
         """Start to render again, with `edits`, the outermost folder that produces `subject`.
 
         Only the builds that are needed to discover other builds have run in the result.
         """
-        tree = self.repository.edited(edits)
-        return self.repository.start(self._renderer, subject.part.rendered.root, tree)
+        tree = self.repository.edited_tree(edits)
+        return self.repository.start_rendering(self._renderer, subject.part.rendered.root, tree)
 
-    def value(self, subject: RenderedObject, address: Address, edits: Edits) -> Any:
+    def rendered_value(self, subject: RenderedObject, address: Address, edits: FileEdits) -> Any:
         """Return a field of `subject` after `edits`; ABSENT if it is gone or the build fails."""
-        rendering = self.rendering(subject, edits) if edits else subject.part.rendered.new
-        needed_names = {build.name for build in subject.chain}
+        rendering = self.start_rendering(subject, edits) if edits else subject.part.rendered.new
+        needed_names = {build.name for build in subject.build_chain}
         while builds := [build for build in rendering.pending if build.name in needed_names]:
             rendering.run(builds)
-        items = rendering.outputs.get(subject.part.name, Output()).items
+        items = rendering.outputs.get(subject.part.name, BuildOutput()).items
         manifest = next((item.value for item in items if item.name == subject.item.name), None)
         return value_in(manifest, address)
 
-    def place_of(self, subject: RenderedObject, address: Address, edits: Edits) -> FilePlace | None:
+    def place_of(
+        self, subject: RenderedObject, address: Address, edits: FileEdits
+    ) -> FilePlace | None:
         """Return where a scalar field is set; None if no line of the repository is found."""
-        value = format_scalar(self.value(subject, address, edits))
+        value = format_scalar(self.rendered_value(subject, address, edits))
         places = list(self._places_with_value(subject, value, edits))
         # A place whose key is the name of the field is the most likely, so it is probed first.
         with_same_key = [place for place in places if place.key == address[-1]]
@@ -163,19 +165,19 @@ class Origins:
         subject: RenderedObject,
         address: Address,
         probes: Mapping[str, FilePlace],
-        edits: Edits,
+        edits: FileEdits,
     ) -> str:
         """Write each probe value at its place, and return the field as it is then rendered."""
-        texts = {place.file: self.text(place.file, edits) for place in probes.values()}
+        texts = {place.file: self.file_text(place.file, edits) for place in probes.values()}
         # From the end of a file to its start, so that the remaining offsets stay valid.
         for probe, place in sorted(probes.items(), key=lambda pair: -pair[1].start):
             text = texts[place.file]
             texts[place.file] = text[: place.start] + probe + text[place.end :]
         changed = {file: text.encode(errors="surrogateescape") for file, text in texts.items()}
-        return format_scalar(self.value(subject, address, {**edits, **changed}))
+        return format_scalar(self.rendered_value(subject, address, {**edits, **changed}))
 
     def _places_with_value(
-        self, subject: RenderedObject, value: str, edits: Edits
+        self, subject: RenderedObject, value: str, edits: FileEdits
     ) -> Iterator[FilePlace]:
         """Yield the places where `value` is written in the files that `subject` is built from.
 
@@ -183,10 +185,10 @@ class Origins:
         """
         pattern = re.compile(_BEFORE_VALUE + re.escape(value) + _AFTER_VALUE)
         places = []
-        for file in dict.fromkeys(path for build in subject.chain for path in build.origins):
+        for file in dict.fromkeys(path for build in subject.build_chain for path in build.origins):
             if file.endswith((".md", ".txt")):
                 continue
-            text = self.text(file, edits)
+            text = self.file_text(file, edits)
             if value not in text:  # faster than the pattern
                 continue
             for match in pattern.finditer(text):
@@ -195,9 +197,9 @@ class Origins:
                 if not before.lstrip().startswith("#"):
                     line = text.count("\n", 0, match.start()) + 1
                     places.append(FilePlace(file, match.start(), match.end(), line, before))
-        yield from sorted(places, key=lambda place: not self.is_new(place, value))
+        yield from sorted(places, key=lambda place: not self.is_new_line(place, value))
 
-    def is_new(self, place: FilePlace, value: str) -> bool:
+    def is_new_line(self, place: FilePlace, value: str) -> bool:
         """Return whether the line at `place` is new since the base; False if there is no base.
 
         A line counts as new if its file now has it more often than in the base.

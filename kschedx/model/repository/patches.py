@@ -31,13 +31,13 @@ from kschedx.model.repository.builds import (
     mapping_or_empty,
     merge_values,
 )
-from kschedx.model.repository.chart_keys import likely_keys, offered_field
+from kschedx.model.repository.chart_keys import configurable_field, likely_keys
 from kschedx.model.repository.charts import VALUES_FILE
 from kschedx.model.repository.clusters import Part
 from kschedx.model.repository.helm import HelmBuild
 from kschedx.model.repository.kustomize import KustomizeBuild
-from kschedx.model.repository.masking import masked, secrets_in
-from kschedx.model.repository.origins import Edits, Origins, RenderedObject
+from kschedx.model.repository.masking import mask_secrets, secrets_in
+from kschedx.model.repository.origins import FieldTracer, FileEdits, RenderedObject
 from kschedx.model.repository.plain_values import (
     ABSENT,
     NewValue,
@@ -45,11 +45,11 @@ from kschedx.model.repository.plain_values import (
     format_scalar,
     scalar_addresses,
     value_in,
-    with_operations,
-    with_part,
+    with_json_patch,
+    with_value_at,
 )
 from kschedx.model.repository.problems import NotRenderedError
-from kschedx.model.repository.rendering import Output, Renderer, Rendering, run_changed
+from kschedx.model.repository.rendering import BuildOutput, Renderer, Rendering, run_changed_builds
 from kschedx.model.repository.roots import (
     ChartOptions,
     charts_around,
@@ -57,7 +57,12 @@ from kschedx.model.repository.roots import (
     manifest_paths,
 )
 from kschedx.model.repository.tree import File
-from kschedx.model.repository.yaml_edits import Block, NotEditableError, scalar_like, with_value
+from kschedx.model.repository.yaml_edits import (
+    LiteralBlockList,
+    NotEditableError,
+    format_with_same_quotes,
+    with_value,
+)
 from kschedx.model.repository.yaml_nodes import documents_of
 from kschedx.model.snapshot.custom_resources import list_or_empty
 from kschedx.model.snapshot.files.field_path import Address
@@ -84,12 +89,12 @@ _IGNORED_KINDS: Final = ("ConfigMap", "Secret")
 """The kinds that are left out when the renderings before and after an edit are compared."""
 
 
-class Wish(Record):
+class WantedChanges(Record):
     """The changes that one fix asks for in the rendered objects."""
 
     patches: Sequence[tuple[RenderedObject, Sequence[Operation]]]
     """Each object to change, with its JSON patch."""
-    users: int = 1
+    cluster_count: int = 1
     """The number of clusters that need these patches."""
     companions: frozenset[tuple[str, str]] = frozenset()
     """The kinds and names of the objects that need the same patch.
@@ -101,17 +106,17 @@ class Wish(Record):
 class Patcher:
     """Tries edits of the files, and keeps those after which the rendering is as wanted."""
 
-    def __init__(self, origins: Origins, renderer: Renderer) -> None:
+    def __init__(self, origins: FieldTracer, renderer: Renderer) -> None:
         self._origins = origins
         self._renderer = renderer
 
-    def edits_for(self, wish: Wish, edits: Edits) -> Edits | None:
+    def edits_for(self, wish: WantedChanges, edits: FileEdits) -> FileEdits | None:
         """Return `edits` plus the file edits that make all the changes of `wish`.
 
         Return None if no edit is found for one of the changed fields.
         """
         for subject, operations in wish.patches:
-            goal = with_operations(subject.item.value, operations)
+            goal = with_json_patch(subject.item.value, operations)
             for change in differences(subject.item.value, goal):
                 extended_edits = self._add_edit_for(subject, change, wish, edits)
                 if extended_edits is None:
@@ -120,21 +125,23 @@ class Patcher:
         return edits
 
     def _add_edit_for(
-        self, subject: RenderedObject, change: NewValue, wish: Wish, edits: Edits
-    ) -> Edits | None:
+        self, subject: RenderedObject, change: NewValue, wish: WantedChanges, edits: FileEdits
+    ) -> FileEdits | None:
         """Return `edits` plus an edit that changes one field; None if no candidate works."""
-        manifest = self._origins.value(subject, (), edits)
+        manifest = self._origins.rendered_value(subject, (), edits)
         if manifest is ABSENT:
             return None
-        if _is_same(manifest, with_part(manifest, *change)):  # an earlier edit has made the change
+        if _is_same(
+            manifest, with_value_at(manifest, *change)
+        ):  # an earlier edit has made the change
             return edits
         subject = RenderedObject(subject.part, replace(subject.item, value=manifest))
-        candidates = self._candidate_edits(subject, *change, edits, wish.users)
+        candidates = self._candidate_edits(subject, *change, edits, wish.cluster_count)
         for file, text in islice(candidates, _MAX_TRIES):
             extended_edits = {**edits, file: text.encode(errors="surrogateescape")}
-            old = self._origins.rendering(subject, edits)
-            new = self._origins.rendering(subject, extended_edits)
-            run_changed(new, old, partial(charts_around, new.tree, file))
+            old = self._origins.start_rendering(subject, edits)
+            new = self._origins.start_rendering(subject, extended_edits)
+            run_changed_builds(new, old, partial(charts_around, new.tree, file))
             if _is_as_wanted(
                 _objects_to_compare(old), _objects_to_compare(new), subject, change, wish
             ):
@@ -142,7 +149,7 @@ class Patcher:
         return None
 
     def _candidate_edits(
-        self, subject: RenderedObject, address: Address, value: Any, edits: Edits, users: int
+        self, subject: RenderedObject, address: Address, value: Any, edits: FileEdits, users: int
     ) -> Iterator[tuple[str, str]]:
         """Yield each file with a new text that may set the field at `address` to `value`.
 
@@ -150,7 +157,7 @@ class Patcher:
         clusters share comes last, unless it corrects a line that is new since the base.
         """
         in_shared_files = []
-        build = subject.chain[0]
+        build = subject.build_chain[0]
         for file, text, is_new in chain(
             self._replace_scalar_in_place(subject, address, value, edits),
             self._edit_yaml_structure(subject, address, value, edits),
@@ -162,7 +169,7 @@ class Patcher:
         yield from in_shared_files
 
     def _replace_scalar_in_place(
-        self, subject: RenderedObject, address: Address, value: Any, edits: Edits
+        self, subject: RenderedObject, address: Address, value: Any, edits: FileEdits
     ) -> Iterator[_CandidateEdit]:
         """Yield the edit that replaces a scalar's text in the line that sets it, if one is found.
 
@@ -174,21 +181,21 @@ class Patcher:
         place = self._origins.place_of(subject, address, edits)
         if place is None:
             return
-        text = self._origins.text(place.file, edits)
+        text = self._origins.file_text(place.file, edits)
         quote_length = 1 if place.before.endswith(("'", '"')) else 0
         start = place.start - quote_length
         end = place.end + quote_length
-        changed = text[:start] + scalar_like(text[start:end], value, text) + text[end:]
+        changed = text[:start] + format_with_same_quotes(text[start:end], value, text) + text[end:]
         if "\nsops:" not in text:  # the checksum of a SOPS file covers all its values
-            yield place.file, changed, self._origins.is_new(place, format_scalar(old_value))
+            yield place.file, changed, self._origins.is_new_line(place, format_scalar(old_value))
 
     def _edit_yaml_structure(
-        self, subject: RenderedObject, address: Address, value: Any, edits: Edits
+        self, subject: RenderedObject, address: Address, value: Any, edits: FileEdits
     ) -> Iterator[_CandidateEdit]:
         """Yield the edits that set, add or remove an entry in a YAML file."""
         for file, file_address, file_value in self._assignments(subject, address, value, edits):
             with suppress(NotEditableError):
-                text = self._origins.text(file, edits)
+                text = self._origins.file_text(file, edits)
                 changed = with_value(text, file_address, file_value)
                 if changed != text:
                     yield file, changed, self._differs_from_base(file, file_address[:-1])
@@ -200,55 +207,62 @@ class Patcher:
         with suppress(NotRenderedError):
             old_file = base.file(file) if base else None
         old_text = old_file.content.decode(errors="replace") if old_file else ""
-        new_text = self._origins.text(file, {})
+        new_text = self._origins.file_text(file, {})
         old_value = value_in(documents_of(old_text).value, address)
         new_value = value_in(documents_of(new_text).value, address)
         return base is not None and old_value != new_value
 
     def _assignments(
-        self, subject: RenderedObject, address: Address, value: Any, edits: Edits
+        self, subject: RenderedObject, address: Address, value: Any, edits: FileEdits
     ) -> Iterator[_Assignment]:
         """Yield what could be written where, so that the field at `address` becomes `value`."""
-        build = subject.chain[0]
+        build = subject.build_chain[0]
         if isinstance(build, HelmBuild):
             yield from self._assignments_in_helm_values(subject, build, address, value, edits)
             return
         for file in build.origins:
-            text = self._origins.text(file, edits)
+            text = self._origins.file_text(file, edits)
             for manifest_address, manifest in _manifests_in(text, subject.item):
                 field, field_value = _translate_change(manifest, subject.item.value, address, value)
                 yield file, (*manifest_address, *field), field_value
         # The last resort is a new JSON patch at the end of the kustomization's `patches`.
         if isinstance(build, KustomizeBuild) and (file := build.own_file):
-            patches = documents_of(self._origins.text(file, edits)).get(0, "patches")
+            patches = documents_of(self._origins.file_text(file, edits)).get(0, "patches")
             name = self._name_in_source_file(subject.item, edits)
             patch = {
                 "target": {"kind": subject.item.name.kind, "name": name},
-                "patch": Block([_json_patch_operation(subject.item.value, address, value)]),
+                "patch": LiteralBlockList(
+                    [_json_patch_operation(subject.item.value, address, value)]
+                ),
             }
-            patch_count = len(patches.parts) if patches else 0
+            patch_count = len(patches.children) if patches else 0
             yield file, (0, "patches", patch_count), patch
 
-    def _name_in_source_file(self, item: Item, edits: Edits) -> str:
+    def _name_in_source_file(self, item: Item, edits: FileEdits) -> str:
         """Return the name that an object has in the manifest that it comes from.
 
         A patch must target that name, as kustomize applies patches before it adds `namePrefix`.
         """
-        text = self._origins.text(item.source.file, edits) if item.source else ""
+        text = self._origins.file_text(item.source.file, edits) if item.source else ""
         names = [text_at(manifest, "metadata.name") for _, manifest in _manifests_in(text, item)]
         return max(names, key=len, default=item.name.name)
 
     def _assignments_in_helm_values(
-        self, subject: RenderedObject, build: HelmBuild, address: Address, value: Any, edits: Edits
+        self,
+        subject: RenderedObject,
+        build: HelmBuild,
+        address: Address,
+        value: Any,
+        edits: FileEdits,
     ) -> Iterator[_Assignment]:
         """Yield an assignment for each key of a chart's values that may set the field."""
         # Charts offer some fields as a whole, such as `resources` or `tolerations`.
-        field = offered_field(address)
+        field = configurable_field(address)
         if field is None:
             return
         # A value replaces the defaults and presets of its key, so the whole field is written.
         manifest = subject.item.value
-        field_value = value_in(with_part(manifest, address, value), field)
+        field_value = value_in(with_value_at(manifest, address, value), field)
         if field_value is ABSENT:  # a removal is written as an empty value, such as {} or []
             field_value = type(value_in(manifest, field))()
         with suppress(NotRenderedError):
@@ -262,13 +276,13 @@ class Patcher:
         given_values = build.given_values()
         item = subject.item
         defaults = _default_values(
-            build.chart.complete(self._renderer.tools.downloads, given_values)
+            build.chart.files_with_dependencies(self._renderer.tools.downloads, given_values)
         )
         description = f"{item.name.name} {item.template}"
         return likely_keys(merge_values((*defaults, given_values)), item.value, field, description)
 
     def _assignments_of_key(
-        self, subject: RenderedObject, build: HelmBuild, key: Address, value: Any, edits: Edits
+        self, subject: RenderedObject, build: HelmBuild, key: Address, value: Any, edits: FileEdits
     ) -> Iterator[_Assignment]:
         """Yield the assignments that set a key in the chart's values of the highest precedence."""
         declaration = subject.part.rendered.new.declarations.get(build.name)
@@ -290,9 +304,9 @@ class Patcher:
                 # A release that is declared, or has a values file, has a place for its own values.
                 is_declared = build.name.kind != CHART
                 return is_declared or any(values_file.origin for values_file in build.values)
-        return len(self.users_of(file)) > users
+        return len(self.overlays_reading(file)) > users
 
-    def users_of(self, file: str) -> list[str]:
+    def overlays_reading(self, file: str) -> list[str]:
         """Return the folders of all outermost kustomizations in the repository that read a file."""
         return [folder for folder, files in self._files_by_overlay.items() if file in files]
 
@@ -322,7 +336,7 @@ def _objects_to_compare(rendering: Rendering) -> _Objects:
     for example, is judged by the objects of the release.
     """
     working_builds = {
-        name for name in rendering.builds if not rendering.outputs.get(name, Output()).error
+        name for name in rendering.builds if not rendering.outputs.get(name, BuildOutput()).error
     }
     return {
         (build, item.name): item.value
@@ -333,7 +347,7 @@ def _objects_to_compare(rendering: Rendering) -> _Objects:
 
 
 def _is_as_wanted(
-    old: _Objects, new: _Objects, subject: RenderedObject, change: NewValue, wish: Wish
+    old: _Objects, new: _Objects, subject: RenderedObject, change: NewValue, wish: WantedChanges
 ) -> bool:
     """Return whether an edit has made exactly `change` in `subject`, and no unwanted change.
 
@@ -345,7 +359,7 @@ def _is_as_wanted(
         after = new.get(key)
         _, name = key
         may_change = key == subject_key or (name.kind, name.name) in wish.companions
-        if may_change and _is_same(with_part(before, *change), after):
+        if may_change and _is_same(with_value_at(before, *change), after):
             continue
         if key == subject_key or not _is_same(before, after):
             return False
@@ -365,7 +379,7 @@ def _default_values(chart: Mapping[str, File]) -> Iterator[dict[str, Any]]:
     for path in sorted(chart, key=len, reverse=True):
         if re.fullmatch(rf"(charts/[^/]+/)*{VALUES_FILE}", path):
             subcharts = tuple(path.split("/")[1::2])  # ("db",) for charts/db/values.yaml
-            yield with_part({}, subcharts, first_mapping(chart[path], path))
+            yield with_value_at({}, subcharts, first_mapping(chart[path], path))
 
 
 def _manifests_in(text: str, item: Item) -> Iterator[tuple[Address, Any]]:
@@ -398,13 +412,13 @@ def _translate_change(manifest: Any, rendered: Any, address: Address, value: Any
         if isinstance(step, int) and isinstance(item_name, str):
             names = [mapping_or_empty(item).get("name") for item in list_or_empty(written)]
             if item_name not in names:
-                new_item = with_part({"name": item_name}, address[depth + 1 :], value)
+                new_item = with_value_at({"name": item_name}, address[depth + 1 :], value)
                 return (*translated, len(names)), new_item
             translated += (names.index(item_name),)
         elif isinstance(step, int) and written is ABSENT:
             # A merge patch replaces a list of unnamed items, so it must have the whole list.
             rendered_list = value_in(rendered, address[:depth])
-            return translated, with_part(rendered_list, address[depth:], value)
+            return translated, with_value_at(rendered_list, address[depth:], value)
         else:
             translated += (step,)
     return translated, value
@@ -417,7 +431,7 @@ def _json_patch_operation(rendered: Any, address: Address, value: Any) -> dict[s
         return {"op": "remove", "path": path}
     # A JSON patch cannot add below a missing parent, so the parents become part of the value.
     while value_in(rendered, address[:-1]) is ABSENT:
-        value = with_part(None, address[-1:], value)
+        value = with_value_at(None, address[-1:], value)
         address = address[:-1]
         path = path.rpartition("/")[0]
     operation = "add" if value_in(rendered, address) is ABSENT else "replace"
@@ -438,7 +452,7 @@ def unified_diff(path: str, old: bytes, new: bytes) -> str | None:
             line if line.endswith("\n") else f"{line}\n\\ No newline at end of file\n"
             for line in diff_lines
         )
-        if masked(body, secrets) == body:
+        if mask_secrets(body, secrets) == body:
             return f"diff --git a/{path} b/{path}\n--- a/{path}\n+++ b/{path}\n{body}"
     return None
 

@@ -30,7 +30,7 @@ def value_in(value: Any, address: Address) -> Any:
     return value
 
 
-def with_part(whole: Any, address: Address, value: Any) -> Any:
+def with_value_at(whole: Any, address: Address, value: Any) -> Any:
     """Return a copy of `whole` that has `value` at `address`. Missing parents are added.
 
     If `value` is ABSENT, the entry at `address` is removed.
@@ -40,7 +40,7 @@ def with_part(whole: Any, address: Address, value: Any) -> Any:
     if value is ABSENT and value_in(whole, address) is ABSENT:
         return whole
     step = address[0]
-    child = with_part(value_in(whole, address[:1]), address[1:], value)
+    child = with_value_at(value_in(whole, address[:1]), address[1:], value)
     if isinstance(step, str):
         entries = {**mapping_or_empty(whole), step: child}
         return {key: entry for key, entry in entries.items() if entry is not ABSENT}
@@ -48,7 +48,7 @@ def with_part(whole: Any, address: Address, value: Any) -> Any:
     return [item for item in (*items[:step], child, *items[step + 1 :]) if item is not ABSENT]
 
 
-def with_operations(value: Any, operations: Sequence[Operation]) -> Any:
+def with_json_patch(value: Any, operations: Sequence[Operation]) -> Any:
     """Return the manifest `value` after a JSON patch.
 
     The patch was written for the object in the cluster, which also has the API server's defaults.
@@ -61,18 +61,18 @@ def with_operations(value: Any, operations: Sequence[Operation]) -> Any:
         if operation["op"] == "move":
             source = _address_of(operation["from"], value)
             new_value = value_in(value, source)
-            value = with_part(value, source, ABSENT)
+            value = with_value_at(value, source, ABSENT)
         address = _address_of(operation["path"], value)
         if operation["op"] in ("add", "move") and isinstance(index := address[-1], int):
             # In a list, these operations insert an item instead of replacing one.
             address = address[:-1]
             items = list_or_empty(value_in(value, address))
             new_value = [*items[:index], new_value, *items[index:]]
-        value = with_part(value, address, new_value)
+        value = with_value_at(value, address, new_value)
     return value
 
 
-def fields_of(patch: Sequence[Operation], value: Any) -> Iterator[Address]:
+def patched_addresses(patch: Sequence[Operation], value: Any) -> Iterator[Address]:
     """Yield the address of each field that a JSON patch would write in the manifest `value`.
 
     For an operation on an item of a list, yield the address of the whole list.

@@ -42,7 +42,7 @@ class ProgramError(RenderError):
 
 
 @contextmanager
-def stopped_by_signals() -> Iterator[None]:
+def cleanup_on_signals() -> Iterator[None]:
     """Within this context, clean up before SIGINT, SIGTERM or SIGHUP has its usual effect.
 
     The signal kills the running programs and raises KeyboardInterrupt, so that inner `with` blocks

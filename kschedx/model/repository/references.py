@@ -24,11 +24,11 @@ from kschedx.model.repository.application_sets import ACTION, Expansion, Paramet
 from kschedx.model.repository.builds import Item, mapping_or_empty, strings_in
 from kschedx.model.repository.charts import chart_folders, local_chart
 from kschedx.model.repository.context import BuildTools, Context
-from kschedx.model.repository.flux_sources import OWN_NAME
+from kschedx.model.repository.flux_sources import FLUX_SYSTEM_SOURCE
 from kschedx.model.repository.git import repository_name
 from kschedx.model.repository.kustomize_collector import files_of_kustomization
 from kschedx.model.repository.problems import NotRenderedError
-from kschedx.model.repository.tree import ROOT, File, Tree, content_of, parent_folder, within
+from kschedx.model.repository.tree import ROOT, File, Tree, content_of, join_in_tree, parent_folder
 from kschedx.model.snapshot.custom_resources import mappings_in_list, value_at
 from kschedx.model.snapshot.files.unrendered import CHART, CHART_FILE, VARIABLE, tool_for
 
@@ -47,16 +47,16 @@ def references_of(item: Item, tree: Tree, tools: BuildTools) -> list[str]:
     spec = item.spec
     if item.name.kind == "ApplicationSet":
         return _to_patterns(_paths_of_application_set(spec, tree, tools))
-    flux_folders = [] if item.name.kind == "Application" else folders_of(spec)
+    flux_folders = [] if item.name.kind == "Application" else declared_folders(spec)
     source_names = text_at(spec, "sourceRef.name"), text_at(spec, "chart.spec.sourceRef.name")
-    if OWN_NAME not in source_names:
+    if FLUX_SYSTEM_SOURCE not in source_names:
         # The source may be another repository, and the path "." exists in every repository.
         flux_folders = [path for path in flux_folders if path != ROOT]
     values_files = strings_in(value_at(spec, "chart.spec.valuesFiles")) if flux_folders else []
     return _to_patterns((*flux_folders, *values_files, *_paths_of_application(spec, tree, tools)))
 
 
-def folders_of(spec: Mapping[str, Any]) -> list[str]:
+def declared_folders(spec: Mapping[str, Any]) -> list[str]:
     """Return the folders that the spec of a Kustomization, HelmRelease or Application names.
 
     They may be folders of another repository.
@@ -96,7 +96,7 @@ def _paths_of_application(spec: Mapping[str, Any], tree: Tree, tools: BuildTools
 def _is_chart(tree: Tree, path: str) -> bool:
     """Return whether `path` is a chart's folder in `tree`, other than the root."""
     with suppress(NotRenderedError):
-        return bool(path.strip("./")) and tree.file(within(path, CHART_FILE)) is not None
+        return bool(path.strip("./")) and tree.file(join_in_tree(path, CHART_FILE)) is not None
     return False
 
 
@@ -136,7 +136,7 @@ def _possible_parameters(
             else:
                 # The other generators ask a cluster or a service. Only their `values` are known.
                 values = mapping_or_empty(mapping_or_empty(settings).get("values"))
-                yield expansion.named({"values": values})
+                yield expansion.as_parameters({"values": values})
 
 
 def references_of_template(content: bytes) -> list[str]:
@@ -199,7 +199,7 @@ def _to_patterns(paths: Iterable[str]) -> list[str]:
         for placeholder in (ACTION, VARIABLE, _ARGO_CD_VARIABLE):
             path = placeholder.sub(_ANYTHING, path)
         with suppress(NotRenderedError):
-            patterns.append(within(ROOT, re.sub(r"\*+", "*", path).lstrip("/")))
+            patterns.append(join_in_tree(ROOT, re.sub(r"\*+", "*", path).lstrip("/")))
     return list(dict.fromkeys(patterns))
 
 
@@ -239,7 +239,7 @@ def _expand_pattern(pattern: str, tree: Tree) -> Iterator[str]:
         return
     before_wildcard = pattern.partition("*")[0]
     start_folder = before_wildcard.rpartition("/")[0] or ROOT
-    for path in tree.below(start_folder):
+    for path in tree.files_below(start_folder):
         if refers_to((pattern, f"{pattern}/*"), path):
             yield path
 
@@ -251,7 +251,7 @@ def _files_at(tree: Tree, path: str, tools: BuildTools) -> list[File]:
     """
     if file := tree.file(path):
         return [file]
-    if tree.file(within(path, CHART_FILE)):
+    if tree.file(join_in_tree(path, CHART_FILE)):
         return list(local_chart(tree, path).files.values())
     included = files_of_kustomization(tree, path, tools.server)
-    return included or list(filter(None, map(tree.file, tree.below(path))))
+    return included or list(filter(None, map(tree.file, tree.files_below(path))))

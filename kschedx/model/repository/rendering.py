@@ -6,7 +6,7 @@ kustomization in `clusters/prod` gives a Flux Kustomization, whose build gives a
 build gives a Deployment. The builds at the start of such a chain are the *roots*.
 
 `Rendering` follows these chains for one version of the repository. Running a build is slow, so
-`run_changed` runs only the builds that differ between two versions.
+`run_changed_builds` runs only the builds that differ between two versions.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from typing import Any, Final
 
 from kschedx.base.record import Record, replace
 from kschedx.model.repository import application_sets, argo_cd, flux, flux_releases, flux_sources
-from kschedx.model.repository.builds import Build, Item, Name, Unreachable
+from kschedx.model.repository.builds import Build, Item, Name, UnrenderableBuild
 from kschedx.model.repository.context import BuildTools, Context, NotYetError
 from kschedx.model.repository.helm import HelmBuild
 from kschedx.model.repository.kustomize import KustomizeBuild
@@ -31,19 +31,21 @@ from kschedx.model.repository.problems import (
     OutOfReachError,
     RenderError,
 )
-from kschedx.model.repository.references import folders_of, watched_files
-from kschedx.model.repository.source_fields import require_read
+from kschedx.model.repository.references import declared_folders, watched_files
+from kschedx.model.repository.source_fields import require_known_fields
 from kschedx.model.repository.tree import Tree
-from kschedx.model.repository.unknown_values import has_only_defaults, with_one_blank_filled
+from kschedx.model.repository.unknown_values import has_only_defaults, with_one_empty_default_filled
 from kschedx.model.snapshot.custom_resources import mappings_in_list
 from kschedx.model.snapshot.files.sources import ENCRYPTED
 from kschedx.model.snapshot.snapshot import Source
 
-DECLARATIONS: Final[Mapping[tuple[str, str], Callable[[Item, Source, Context], list[Build]]]] = {
-    ("argoproj.io", "Application"): argo_cd.application,
-    ("argoproj.io", "ApplicationSet"): application_sets.application_set,
-    ("helm.toolkit.fluxcd.io", "HelmRelease"): flux_releases.helm_release,
-    ("kustomize.toolkit.fluxcd.io", "Kustomization"): flux.kustomization,
+BUILDS_BY_DECLARATION_KIND: Final[
+    Mapping[tuple[str, str], Callable[[Item, Source, Context], list[Build]]]
+] = {
+    ("argoproj.io", "Application"): argo_cd.builds_of_application,
+    ("argoproj.io", "ApplicationSet"): application_sets.builds_of_application_set,
+    ("helm.toolkit.fluxcd.io", "HelmRelease"): flux_releases.builds_of_helm_release,
+    ("kustomize.toolkit.fluxcd.io", "Kustomization"): flux.builds_of_kustomization,
 }
 """The functions that turn an object into builds, by its API group and kind."""
 _VALUE_KINDS: Final = ("ConfigMap", "Secret")
@@ -60,7 +62,7 @@ _REFERABLE_KINDS: Final = (
 _MAX_BUILDS: Final = 10_000
 
 
-class Output(Record):
+class BuildOutput(Record):
     """The result of running a build: its objects, or the error that says why it has none."""
 
     items: Sequence[Item] = ()
@@ -82,11 +84,11 @@ class Renderer:
 
     def __init__(self, tools: BuildTools, sources: Callable[[Tree, Name], Item | None]) -> None:
         self.tools = tools
-        self.sources = sources
+        self.find_flux_source = sources
         """Finds a source of Flux, such as a GitRepository, in any file of the repository."""
-        self._outputs: dict[Hashable, Output] = {}
+        self._outputs: dict[Hashable, BuildOutput] = {}
 
-    def outputs(self, builds: Sequence[Build]) -> list[Output]:
+    def outputs(self, builds: Sequence[Build]) -> list[BuildOutput]:
         """Return the output of each build, after running those that have not run yet."""
         if not builds:
             return []
@@ -100,12 +102,12 @@ class Renderer:
             pool.shutdown(cancel_futures=True)
         return [self._outputs[build.key] for build in builds]
 
-    def _output(self, build: Build) -> Output:
+    def _output(self, build: Build) -> BuildOutput:
         """Run one build."""
         try:
-            return Output(build.objects(self.tools.downloads))
+            return BuildOutput(build.objects(self.tools.downloads))
         except NotRenderedError as error:
-            return Output(error=error)
+            return BuildOutput(error=error)
 
 
 class Rendering:
@@ -119,7 +121,7 @@ class Rendering:
         self.tree = tree
         self._renderer = renderer
         self.builds = {build.name: build for build in roots}
-        self.outputs: dict[Name, Output] = {}
+        self.outputs: dict[Name, BuildOutput] = {}
         self.declarations: dict[Name, Declaration] = {}
         """For each build but the roots, the object that declares it."""
         self.declaring_files: set[str] = set()
@@ -160,9 +162,11 @@ class Rendering:
                 # No known build has the missing objects. Give up on only one of them, because the
                 # declarations that wait for it may produce the others. Flux's own GitRepository
                 # goes first: Flux's installation creates it, so a repository may well lack it.
-                self._absent.add(min(missing, key=lambda name: name.name != flux_sources.OWN_NAME))
+                self._absent.add(
+                    min(missing, key=lambda name: name.name != flux_sources.FLUX_SYSTEM_SOURCE)
+                )
 
-    def chain(self, name: Name) -> list[Name]:
+    def dependency_chain(self, name: Name) -> list[Name]:
         """Return `name` and the names of all builds that this build depends on, nearest first."""
         chain = [name]
         for current in chain:  # the list grows while it is read
@@ -182,10 +186,10 @@ class Rendering:
                 for name in _lookup_names(item):
                     key = item.name.kind, name
                     self._referable_objects.setdefault(key, []).append((build.name, item))
-                if (item.group, item.name.kind) in DECLARATIONS:
+                if (item.group, item.name.kind) in BUILDS_BY_DECLARATION_KIND:
                     self._add_declaration(Declaration(item, build.name))
 
-    def _excuse_failure_from_empty_default(self, build: Build, output: Output) -> Output:
+    def _excuse_failure_from_empty_default(self, build: Build, output: BuildOutput) -> BuildOutput:
         """Return `output`, or an OutOfReachError if an outer chart's empty default is to blame.
 
         A chart of Applications may pass its own values on to an inner chart. If the outer chart is
@@ -194,8 +198,8 @@ class Rendering:
         """
         if type(output.error) is not RenderError or not isinstance(build, HelmBuild):
             return output
-        for outer in self.chain(build.name)[1:]:
-            for filled in with_one_blank_filled(self.builds[outer]):
+        for outer in self.dependency_chain(build.name)[1:]:
+            for filled in with_one_empty_default_filled(self.builds[outer]):
                 trial = Rendering(self._renderer, self.tree, [filled])
                 trial.run([filled])
                 # The inner build is not found by its name, which may depend on the filled value.
@@ -208,7 +212,7 @@ class Rendering:
                 errors = [str(result.error) for result in self._renderer.outputs(counterparts)]
                 if errors and str(output.error) not in errors:
                     why = f"with an empty default of {outer}, {output.error}"
-                    return Output(error=OutOfReachError(why))
+                    return BuildOutput(error=OutOfReachError(why))
         return output
 
     def _add_declaration(self, new: Declaration) -> None:
@@ -265,7 +269,7 @@ class Rendering:
     def _declared_builds(
         self, name: Name, declaration: Declaration, providers: list[Name]
     ) -> list[Build]:
-        """Return the builds of a declaration, or one `Unreachable` if it cannot be rendered.
+        """Return the builds of a declaration, or one `UnrenderableBuild` if it cannot be rendered.
 
         The builds that supply objects to the declaration are appended to `providers`. Raises
         NotYetError if the declaration refers to an object that has not been rendered yet.
@@ -278,14 +282,14 @@ class Rendering:
         try:
             self._require_renderable(name, item, source)
             context = Context(self.tree, tools, partial(self._find_object, providers), notes.append)
-            builds = DECLARATIONS[item.group, item.name.kind](item, source, context)
+            builds = BUILDS_BY_DECLARATION_KIND[item.group, item.name.kind](item, source, context)
         except NotRenderedError as error:
             # With --base-ref, these files show whether the user's change affects the declaration.
             is_watched = tools.has_base and not isinstance(error, ExcludedError)
             files = watched_files(item, self.tree, tools) if is_watched else {}
             destination = argo_cd.destination_of(item.spec) or flux.destination_of(item.spec)
             why = _excuse_error_from_defaults(error, parent)
-            build = Unreachable(name=name, source=source, error=why, declaration=item.spec)
+            build = UnrenderableBuild(name=name, source=source, error=why, declaration=item.spec)
             builds = [replace(build, files=files, destination=destination)]
         inherited = parent.destination if parent else ""
         return [
@@ -296,7 +300,7 @@ class Rendering:
     def _require_renderable(self, name: Name, item: Item, source: Source) -> None:
         """Raise NotRenderedError if the declaration `item` must not or cannot be rendered."""
         tools = self._renderer.tools
-        folders = folders_of(item.spec)
+        folders = declared_folders(item.spec)
         if tools.is_excluded(source.file) or (folders and all(map(tools.is_excluded, folders))):
             raise ExcludedError("it is excluded")
         if len(self.builds) > _MAX_BUILDS:
@@ -305,7 +309,7 @@ class Rendering:
             raise OutOfReachError(ENCRYPTED)
         if name != item.name:  # `_add_declaration` has numbered the name
             raise OutOfReachError(f"another {name.kind} has the same name")
-        require_read(name.kind, item.spec)
+        require_known_fields(name.kind, item.spec)
         if not item.is_known:
             raise OutOfReachError(item.doubt)
 
@@ -328,7 +332,7 @@ class Rendering:
         """
         self._replaced_root = root
         self._waiting = {}
-        self.outputs[root] = Output()
+        self.outputs[root] = BuildOutput()
         self.declaring_files = {self.builds[successor].source.file}
         for name in [name for name in self.declarations if name != successor]:
             del self.builds[name], self.declarations[name]
@@ -348,7 +352,7 @@ class Rendering:
         if name.kind in _VALUE_KINDS:
             return None
         # A source of Flux may be defined in any folder, also in one that is not rendered here.
-        return self._renderer.sources(self.tree, name)
+        return self._renderer.find_flux_source(self.tree, name)
 
 
 def _excuse_error_from_defaults(error: NotRenderedError, parent: Build | None) -> NotRenderedError:
@@ -383,7 +387,7 @@ def _may_produce_any(build: Build, names: Iterable[Name]) -> bool:
     )
 
 
-def run_changed(
+def run_changed_builds(
     new: Rendering, old: Rendering, changed_charts: Callable[[], Iterable[str]]
 ) -> None:
     """In two versions of a repository, run the builds that differ, and as few others as possible.
@@ -409,7 +413,7 @@ def _differing_builds(rendering: Rendering, other: Rendering) -> list[Build]:
     builds = []
     for build in rendering.pending:
         counterpart = other.builds.get(build.name)
-        if not counterpart or not counterpart.is_like(build) or build.name in other.outputs:
+        if not counterpart or not counterpart.has_same_input(build) or build.name in other.outputs:
             builds.append(build)
     return builds
 

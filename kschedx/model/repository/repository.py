@@ -23,32 +23,32 @@ from kschedx.base.record import Record, replace
 from kschedx.base.words import OnProgress, printable
 from kschedx.model.api.release import Release
 from kschedx.model.repository.absent_files import AbsentFiles
-from kschedx.model.repository.builds import Build, Item, Name, PlainFiles, Unreachable
+from kschedx.model.repository.builds import Build, Item, Name, PlainFiles, UnrenderableBuild
 from kschedx.model.repository.context import BuildTools
 from kschedx.model.repository.downloads import Downloads
 from kschedx.model.repository.flux_sources import common_definition
-from kschedx.model.repository.git import Commit, base_commit, own_branches, remotes_of
+from kschedx.model.repository.git import Commit, base_commit, remotes_of, work_tree_branches
 from kschedx.model.repository.kustomize import KustomizeBuild
 from kschedx.model.repository.problems import NotRenderedError, SetupError
 from kschedx.model.repository.references import references_of, references_of_template, refers_to
 from kschedx.model.repository.rendering import (
-    DECLARATIONS,
-    Output,
+    BUILDS_BY_DECLARATION_KIND,
+    BuildOutput,
     Renderer,
     Rendering,
-    run_changed,
+    run_changed_builds,
 )
 from kschedx.model.repository.roots import (
     FILE,
     FOLDER,
-    OF_HELMFILES,
+    HELMFILE_SKIP_REASON,
     ChartOptions,
     Root,
     changed_charts,
     find_roots,
-    left_out,
-    objects_in,
-    sources_in,
+    flux_sources_by_name,
+    objects_in_file,
+    root_for_left_out_file,
 )
 from kschedx.model.repository.tree import (
     ROOT,
@@ -59,7 +59,7 @@ from kschedx.model.repository.tree import (
     WorkTree,
     content_of,
     is_below,
-    within,
+    join_in_tree,
 )
 from kschedx.model.snapshot.files.exclusions import Exclusions
 from kschedx.model.snapshot.files.sources import Document, repository_around
@@ -86,28 +86,30 @@ class RepositoryOptions(Record):
     exclusions: Exclusions = Exclusions()
 
 
-class Rendered(Record):
+class RenderedRoot(Record):
     """One root, rendered as it is now (`new`) and as it was in the base (`old`), if any."""
 
     root: Root
     new: Rendering
     old: Rendering | None = None
 
-    def touched(self) -> list[Name]:
+    def changed_build_names(self) -> list[Name]:
         """Return the names of the builds that differ from the base; all, if there is no base."""
         if self.old is None:
             return list(self.new.builds)
         names = dict.fromkeys((*self.new.builds, *self.old.builds))
         return [name for name in names if _differs(name, self.new, self.old)]
 
-    def is_unknown(self, name: Name) -> bool:
+    def has_unknown_objects(self, name: Name) -> bool:
         """Return whether the current objects of a build are unknown because rendering fails.
 
         A build that only the base has counts too if a build that it depended on now fails. It may
         only seem to be deleted.
         """
-        chain = self.old.chain(name) if self.old and name not in self.new.builds else [name]
-        return any(self.new.outputs.get(build, Output()).error for build in chain)
+        chain = (
+            self.old.dependency_chain(name) if self.old and name not in self.new.builds else [name]
+        )
+        return any(self.new.outputs.get(build, BuildOutput()).error for build in chain)
 
 
 def _differs(name: Name, new: Rendering, old: Rendering) -> bool:
@@ -116,9 +118,9 @@ def _differs(name: Name, new: Rendering, old: Rendering) -> bool:
     old_build = old.builds.get(name)
     if build is None or old_build is None:
         return True
-    output = new.outputs.get(name, Output())
-    old_output = old.outputs.get(name, Output())
-    if build.is_like(old_build):
+    output = new.outputs.get(name, BuildOutput())
+    old_output = old.outputs.get(name, BuildOutput())
+    if build.has_same_input(old_build):
         # If its program is missing, an unchanged build may hide a declared one that has changed.
         return isinstance(output.error, SetupError) and build.may_declare_builds
     if output.error or build.gaps or isinstance(build, PlainFiles):
@@ -153,17 +155,17 @@ class Repository:
         self._is_working_directory = self.folder == Path.cwd()
         self.tree: Tree = WorkTree(self.folder)
         self._folder_paths: dict[str, str | None] = {}
-        self.named = set(filter(None, map(self._path_of, paths)))
+        self.named_paths = set(filter(None, map(self._path_of, paths)))
         """The files and folders of the repository that the user has named."""
         self.options = options
 
-        self.others: list[Document] = []
+        self.other_documents: list[Document] = []
         """The documents that are not files of the repository, or cannot be read."""
         input_files: list[str] = []
         for document in documents:
             document_path = self._path_of(document.name)
-            if document_path is None or document.gap:
-                self.others.append(document)
+            if document_path is None or document.skip_reason:
+                self.other_documents.append(document)
             else:
                 input_files.append(document_path)
         marker_paths = self._find_marker_files(paths)
@@ -175,7 +177,7 @@ class Repository:
 
         roots, unlisted = find_roots(self.tree, self._input_files)
         self.roots = roots
-        self.unlisted = unlisted
+        self.unlisted_manifests = unlisted
         """The manifests that lie beside a kustomization, but that it does not list."""
         tool_by_path = {
             path: tool_for(path, content_of(self.tree, path))
@@ -184,7 +186,9 @@ class Repository:
         self.markers = {path: tool for path, tool in tool_by_path.items() if tool}
         """Each kustomization file, Chart.yaml and helmfile in the input, and its tool."""
         unmarked = (path for path, tool in tool_by_path.items() if not tool)
-        self.declaring = [path for path in unmarked if declared_kinds(content_of(self.tree, path))]
+        self.files_with_declarations = [
+            path for path in unmarked if declared_kinds(content_of(self.tree, path))
+        ]
         """The other files that contain declarations."""
 
         values = [File(each.content, self._path_of(each.name) or "") for each in options.values]
@@ -195,8 +199,10 @@ class Repository:
         self.base: Commit | None = None
         if options.base_ref is not None:
             self.base = base_commit(self.folder, options.base_ref, self.tree)
-            self.others = [each for each in self.others if self._has_unread_change(each, self.base)]
-        charts = [self.shown(root.folder) for root in self.roots if root.tool == CHART]
+            self.other_documents = [
+                each for each in self.other_documents if self._has_unread_change(each, self.base)
+            ]
+        charts = [self.display_path(root.folder) for root in self.roots if root.tool == CHART]
         if self._chart_options.is_given and len(charts) != 1:
             raise UsageError(
                 "options-contradict",
@@ -222,7 +228,7 @@ class Repository:
             # The listing of the folder saves several system calls for each of thousands of files.
             with suppress(NotRenderedError):
                 if self.tree.entries(folder_path).get(file_name) is TreeEntry.FILE:
-                    return within(folder_path, file_name)
+                    return join_in_tree(folder_path, file_name)
         path = Path(name)
         if name.endswith(".gz") or not (path.is_file() or path.is_dir()):
             return None
@@ -249,13 +255,13 @@ class Repository:
 
         Raises UsageError for input such as a pipe, which has no version in the base.
         """
-        if not document.gap:
+        if not document.skip_reason:
             problem = f"--base-ref compares files of one repository, and {document.name} is none"
             raise UsageError("options-contradict", printable(problem), hint="use --base")
         path = self._path_of(document.name)
         return path is not None and base.file(path) != self.tree.file(path)
 
-    def shown(self, path: str) -> str:
+    def display_path(self, path: str) -> str:
         """Return a path of the repository as the user would write it."""
         if self._is_working_directory and not self._shows_absolute_paths:
             return path
@@ -271,13 +277,13 @@ class Repository:
         """
         # What needs git or a search of all files is computed on first use, and only once.
         remotes = cache(lambda: remotes_of(self.folder))
-        flux_sources_in = cache(sources_in)
+        flux_sources_in = cache(flux_sources_by_name)
 
         def find_flux_source(tree: Tree, name: Name) -> Item | None:
             return common_definition(flux_sources_in(tree).get(name._replace(namespace=""), []))
 
         downloads = Downloads(allowed=self.options.download)
-        branches = cache(lambda: own_branches(self.folder, self.options.base_ref))
+        branches = cache(lambda: work_tree_branches(self.folder, self.options.base_ref))
         has_base = self.base is not None
         absent = AbsentFiles(self.tree, self.base)
         tools = BuildTools(
@@ -286,7 +292,7 @@ class Repository:
         unread_changes = cache(lambda: self._unread_changes(tools))
         return Renderer(replace(tools, unread_changes=unread_changes), find_flux_source)
 
-    def start(self, renderer: Renderer, root: Root, tree: Tree) -> Rendering:
+    def start_rendering(self, renderer: Renderer, root: Root, tree: Tree) -> Rendering:
         """Start to render a root in `tree`. Only the builds that lead to other builds are run."""
         return Rendering(renderer, tree, self._builds(root, tree, renderer.tools))
 
@@ -315,17 +321,17 @@ class Repository:
             file.origin and not self._has_changed(path) for path, file in build.files.items()
         )
 
-    def edited(self, edits: Mapping[str, bytes]) -> Tree:
+    def edited_tree(self, edits: Mapping[str, bytes]) -> Tree:
         """Return the work tree with new contents for some files. Nothing is written to disk."""
         return EditedTree(self.tree, edits) if edits else self.tree
 
-    def render(self, renderer: Renderer, tree: Tree, on_progress: OnProgress) -> list[Rendered]:
+    def render(self, renderer: Renderer, tree: Tree, on_progress: OnProgress) -> list[RenderedRoot]:
         """Render each root that no other root includes, and return them sorted by folder.
 
         With a base, the builds that are the same in both versions are left pending.
         """
         # Each rendered root, with the files that it deploys.
-        done: dict[Root, tuple[Rendered, set[str]]] = {}
+        done: dict[Root, tuple[RenderedRoot, set[str]]] = {}
         charts = cache(lambda: changed_charts(tree, self.base or tree))
         written_referrers = cache(lambda: list(self._written_referrers(renderer.tools)))
         used_files = set[str]()
@@ -356,25 +362,25 @@ class Repository:
 
     def _render_root(
         self, renderer: Renderer, root: Root, tree: Tree, charts: Callable[[], Iterable[str]]
-    ) -> Rendered:
+    ) -> RenderedRoot:
         """Render a root in `tree` and in the base. `charts` returns the changed charts' names."""
-        new = self.start(renderer, root, tree)
+        new = self.start_rendering(renderer, root, tree)
         if self.base is None:
             new.run_all()
-            return Rendered(root, new)
-        old = self.start(renderer, root, self.base)
+            return RenderedRoot(root, new)
+        old = self.start_rendering(renderer, root, self.base)
         # A changed file that no root reads may be deployed by an ApplicationSet that is not known
         # yet. None means that there may be such files.
         if renderer.tools.unread_changes() != []:
             for version in (new, old):
                 version.run([build for build in version.pending if build.may_have_application_sets])
-        run_changed(new, old, charts)
-        return Rendered(root, new, old)
+        run_changed_builds(new, old, charts)
+        return RenderedRoot(root, new, old)
 
-    def references(self, roots: Sequence[Rendered], tools: BuildTools) -> set[str]:
+    def references(self, roots: Sequence[RenderedRoot], tools: BuildTools) -> set[str]:
         """Return the patterns of all paths that a helmfile or a declaration may deploy."""
         failed = _unreachable_referrers((rendered.new for rendered in roots), tools)
-        unlisted = set(self.unlisted)
+        unlisted = set(self.unlisted_manifests)
         written = (each for each in self._written_referrers(tools) if each.file not in unlisted)
         referrers = chain(written, failed)
         return {pattern for referrer in referrers for pattern in referrer.patterns}
@@ -384,13 +390,13 @@ class Repository:
         for root in self.roots:
             if root.tool == HELMFILE:
                 yield _Referrer(HELMFILE, "", root.references(self.tree, tools))
-        for path in self.declaring:
-            items = objects_in(self.tree, path)
+        for path in self.files_with_declarations:
+            items = objects_in_file(self.tree, path)
             if not items:  # the file is not valid YAML, so it is probably a template
-                name = f"the template {self.shown(path)}"
+                name = f"the template {self.display_path(path)}"
                 yield _Referrer(name, path, references_of_template(content_of(self.tree, path)))
             for item in items:
-                if (item.group, item.name.kind) in DECLARATIONS:
+                if (item.group, item.name.kind) in BUILDS_BY_DECLARATION_KIND:
                     yield _Referrer(str(item.name), path, references_of(item, self.tree, tools))
 
     def _unread_changes(self, tools: BuildTools) -> list[str] | None:
@@ -398,7 +404,7 @@ class Repository:
 
         Return None if there is no base, or if the user has named only a part of the repository.
         """
-        if self.base is None or ROOT not in self.named:
+        if self.base is None or ROOT not in self.named_paths:
             return None
         roots = (root for root in self.roots if root.tool != FOLDER)
         builds = (build for root in roots for build in self._builds(root, self.tree, tools))
@@ -413,7 +419,7 @@ class Repository:
             self._is_changed_by_path[path] = new_file != old_file
         return self._is_changed_by_path[path]
 
-    def _roots_for_left_out_files(self, roots: Sequence[Rendered]) -> Iterator[Root]:
+    def _roots_for_left_out_files(self, roots: Sequence[RenderedRoot]) -> Iterator[Root]:
         """Yield a root for each chart, kustomization, helmfile or declaration that `roots` omit.
 
         Such a root is not rendered. It only tells the user why its file is not checked.
@@ -425,10 +431,10 @@ class Repository:
             accounted_for.update(rendered.new.declaring_files)
             for build in rendered.new.builds.values():
                 accounted_for.update(build.used)
-        tool_by_path = self.markers | dict.fromkeys(self.declaring, FILE)
+        tool_by_path = self.markers | dict.fromkeys(self.files_with_declarations, FILE)
         for path, tool in tool_by_path.items():
             if path not in accounted_for and not self.is_excluded(path):
-                yield left_out(self.tree, path, tool)
+                yield root_for_left_out_file(self.tree, path, tool)
 
     def _roots_outermost_first(self, renderer: Renderer) -> list[Root]:
         """Return the roots, ordered so that each comes after the roots that may declare it."""
@@ -464,7 +470,7 @@ def _unreachable_referrers(
     """Yield each declaration in the output of `renderings` that could not be rendered itself."""
     for rendering in renderings:
         for name, declaration in rendering.declarations.items():
-            if isinstance(rendering.builds[name], Unreachable):
+            if isinstance(rendering.builds[name], UnrenderableBuild):
                 patterns = references_of(declaration.item, rendering.tree, tools)
                 yield _Referrer(str(name), "", patterns)
 
@@ -474,16 +480,16 @@ def _skip_chart_if_referred_to(chart: Root, referrers: Iterable[_Referrer]) -> R
 
     The chart then gets its values from that referrer, so its defaults would give a wrong answer.
     """
-    templates = within(chart.folder, "templates")
+    templates = join_in_tree(chart.folder, "templates")
     from_outside = (each for each in referrers if not is_below(each.file, templates))
     deployers = (each.name for each in from_outside if refers_to(each.patterns, chart.folder))
     deployer = next(deployers, "")
     if not deployer:
         return chart
     if deployer == HELMFILE:
-        return replace(chart, why=OF_HELMFILES)
+        return replace(chart, skip_reason=HELMFILE_SKIP_REASON)
     return replace(
-        chart, why=printable(f"it gets its values from {deployer}, which is not checked")
+        chart, skip_reason=printable(f"it gets its values from {deployer}, which is not checked")
     )
 
 

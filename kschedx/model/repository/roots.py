@@ -22,7 +22,7 @@ from kschedx.model.repository.builds import (
     Item,
     Name,
     PlainFiles,
-    Unreachable,
+    UnrenderableBuild,
     first_mapping,
     items_in,
 )
@@ -30,14 +30,14 @@ from kschedx.model.repository.charts import chart_folders, local_chart
 from kschedx.model.repository.context import BuildTools
 from kschedx.model.repository.helm import HelmBuild
 from kschedx.model.repository.kustomize import kustomization_in
-from kschedx.model.repository.kustomize_collector import Collector
+from kschedx.model.repository.kustomize_collector import KustomizeCollector
 from kschedx.model.repository.problems import NotRenderedError, OutOfReachError
 from kschedx.model.repository.references import (
     references_of,
     references_of_helmfile,
     referred_files,
 )
-from kschedx.model.repository.tree import ROOT, File, Tree, content_of, parent_folder, within
+from kschedx.model.repository.tree import ROOT, File, Tree, content_of, join_in_tree, parent_folder
 from kschedx.model.repository.unknown_values import ChartWithoutValues
 from kschedx.model.snapshot.files.sources import MANIFEST_SUFFIXES, Document, is_encrypted
 from kschedx.model.snapshot.files.unrendered import (
@@ -48,7 +48,7 @@ from kschedx.model.snapshot.files.unrendered import (
     KUSTOMIZATION_FILES,
     declares_builds,
     hidden_folder_in,
-    split,
+    split_plain_and_unrendered,
     tool_for,
 )
 from kschedx.model.snapshot.snapshot import Source
@@ -57,7 +57,9 @@ FOLDER: Final = "folder"
 """The `Root.tool` of plain manifests, which need no program."""
 FILE: Final = "file"
 """The `Root.tool` of a file with declarations that nothing renders."""
-OF_HELMFILES: Final = "helmfiles can run programs, so they and their charts are not rendered"
+HELMFILE_SKIP_REASON: Final = (
+    "helmfiles can run programs, so they and their charts are not rendered"
+)
 """The reason that the user is given for a helmfile, and for a chart that it deploys."""
 
 
@@ -85,7 +87,7 @@ class Root(Record):
     """The folder, or for HELMFILE and FILE the file."""
     files: tuple[str, ...]
     """The file that marks the root, such as its Chart.yaml, or for FOLDER all the manifests."""
-    why: str = ""
+    skip_reason: str = ""
     """The reason why the root is not rendered; empty if it is rendered."""
 
     def builds(
@@ -94,12 +96,12 @@ class Root(Record):
         """Return the root's builds in `tree`; none if that version lacks the root.
 
         `head` is the current version, in which the root was found. A root that cannot be rendered
-        gives one `Unreachable` build, which holds the error.
+        gives one `UnrenderableBuild` build, which holds the error.
         """
         name = Name(self.tool, "", self.folder)
         source = Source(self.files[0], 1, 1)
         try:
-            if self.why:
+            if self.skip_reason:
                 return [self._unrendered_build(name, source, tree, tools, options)]
             if self.tool == FOLDER:
                 return list(self._plain_file_builds(tree, head))
@@ -109,23 +111,25 @@ class Root(Record):
                 kustomization := kustomization_in(tree, self.folder)
             ):
                 _, content = kustomization
-                collector = Collector(tools.downloads, tools.server, absent=tools.absent_files)
+                collector = KustomizeCollector(
+                    tools.downloads, tools.server, absent=tools.absent_files
+                )
                 return [collector.build(tree, self.folder, content, name, source)]
         except NotRenderedError as error:
             files = referred_files([self.folder] if tools.has_base else [], tree, tools)
-            return [Unreachable(name=name, source=source, files=files, error=error)]
+            return [UnrenderableBuild(name=name, source=source, files=files, error=error)]
         return []
 
     def _unrendered_build(
         self, name: Name, source: Source, tree: Tree, tools: BuildTools, options: ChartOptions
     ) -> Build:
-        """Return a build that gives no objects, and that reports `why` instead."""
+        """Return a build that gives no objects, and that reports `skip_reason` instead."""
         # With --base-ref, these files show whether the user's change affects the root.
         patterns = self.references(tree, tools) if tools.has_base else []
         files = referred_files(patterns, tree, tools)
-        error = OutOfReachError(self.why)
+        error = OutOfReachError(self.skip_reason)
         if self.tool != CHART:
-            return Unreachable(name=name, source=source, files=files, error=error)
+            return UnrenderableBuild(name=name, source=source, files=files, error=error)
         # The syntax of a chart can be checked even if its values are unknown.
         with_defaults = self._helm_build(tree, tools, options)
         return ChartWithoutValues(
@@ -133,7 +137,7 @@ class Root(Record):
             source=source,
             files=files,
             error=error,
-            inner=with_defaults.chart.deployed_files,
+            own_files=with_defaults.chart.deployed_files,
             with_defaults=with_defaults,
         )
 
@@ -143,7 +147,7 @@ class Root(Record):
             return references_of_helmfile(tree, self.folder)
         patterns = [self.folder]
         if self.tool == FILE:
-            for item in objects_in(tree, self.folder):
+            for item in objects_in_file(tree, self.folder):
                 patterns += references_of(item, tree, tools)
         return patterns
 
@@ -177,7 +181,9 @@ class Root(Record):
         for folder, paths in by_folder.items():
             # An older version also has the manifests that have been deleted since.
             deleted = sorted(set(tree.names(folder)).difference(head.names(folder)))
-            paths += (within(folder, each) for each in deleted if each.endswith(MANIFEST_SUFFIXES))
+            paths += (
+                join_in_tree(folder, each) for each in deleted if each.endswith(MANIFEST_SUFFIXES)
+            )
             files: dict[str, File] = {}
             for path in paths:
                 file = tree.file(path)
@@ -195,7 +201,7 @@ def find_roots(tree: Tree, paths: Sequence[str]) -> tuple[list[Root], list[str]]
     """
     helmfiles = {path: None for path in paths if tool_for(path, content_of(tree, path)) == HELMFILE}
     documents = (Document(path, b"") for path in paths if path not in helmfiles)
-    manifests, charts_and_kustomizations = split(
+    manifests, charts_and_kustomizations = split_plain_and_unrendered(
         documents, lambda document: _mapping_in_file(tree, document.name)
     )
     roots = []
@@ -207,7 +213,7 @@ def find_roots(tree: Tree, paths: Sequence[str]) -> tuple[list[Root], list[str]]
         )
         if not is_library:
             roots.append(Root(outermost.tool, outermost.folder, (marker,)))
-    roots += (Root(HELMFILE, path, (path,), OF_HELMFILES) for path in helmfiles)
+    roots += (Root(HELMFILE, path, (path,), HELMFILE_SKIP_REASON) for path in helmfiles)
 
     kustomization_folders = {
         parent_folder(path) for path in paths if path.rpartition("/")[2] in KUSTOMIZATION_FILES
@@ -235,8 +241,8 @@ def _roots_of_plain_files(tree: Tree, paths: Sequence[str]) -> Iterator[Root]:
         yield Root(FOLDER, ROOT, other_files)
 
 
-def left_out(tree: Tree, path: str, tool: str) -> Root:
-    """Return a root whose `why` explains why nothing renders the file at `path`.
+def root_for_left_out_file(tree: Tree, path: str, tool: str) -> Root:
+    """Return a root whose `skip_reason` explains why nothing renders the file at `path`.
 
     The file is a kustomization, a Chart.yaml, a helmfile or a file with declarations. `tool` says
     which.
@@ -248,14 +254,14 @@ def left_out(tree: Tree, path: str, tool: str) -> Root:
         why = "it is in the folder of a chart, which does not include it"
     elif tool != FILE:
         why = "nothing that is rendered includes it"
-    elif objects_in(tree, path):
+    elif objects_in_file(tree, path):
         why = "no kustomization that is rendered lists it"
     else:
         why = "it is a template, or not valid YAML"
     return Root(tool, path if tool in (FILE, HELMFILE) else folder, (path,), why)
 
 
-def objects_in(tree: Tree, path: str) -> list[Item]:
+def objects_in_file(tree: Tree, path: str) -> list[Item]:
     """Return the objects of a file as it is written; none if the file is not valid YAML."""
     with suppress(NotRenderedError):
         return list(items_in(content_of(tree, path), path, path))
@@ -274,11 +280,11 @@ def manifest_paths(tree: Tree) -> list[str]:
     with suppress(NotRenderedError):
         # A kustomization's file may also be called "Kustomization", without a suffix.
         endings = (*MANIFEST_SUFFIXES, f"/{KUSTOMIZATION_FILES[-1]}")
-        return [path for path in tree.below(ROOT) if f"/{path}".endswith(endings)]
+        return [path for path in tree.files_below(ROOT) if f"/{path}".endswith(endings)]
     return []
 
 
-def sources_in(tree: Tree) -> dict[Name, list[Item]]:
+def flux_sources_by_name(tree: Tree) -> dict[Name, list[Item]]:
     """Return the objects of all files that mention Flux's sources, such as a GitRepository.
 
     The key is the object's kind and name, with an empty namespace.
@@ -287,7 +293,7 @@ def sources_in(tree: Tree) -> dict[Name, list[Item]]:
     for path in manifest_paths(tree):
         content = content_of(tree, path)
         if b"source.toolkit.fluxcd.io/v" in content and b"CustomResourceDefinition" not in content:
-            for item in objects_in(tree, path):
+            for item in objects_in_file(tree, path):
                 objects.setdefault(item.name._replace(namespace=""), []).append(item)
     return objects
 
@@ -309,7 +315,7 @@ def charts_around(tree: Tree, path: str) -> Iterator[str]:
     """Yield the folder names of the charts that contain `path`, the innermost first."""
     while path != ROOT:
         path = parent_folder(path)
-        if tree.file(within(path, CHART_FILE)):
+        if tree.file(join_in_tree(path, CHART_FILE)):
             yield _search_word_for_chart(path)
 
 

@@ -157,7 +157,7 @@ def _paths(kind: str) -> tuple[frozenset[str], frozenset[str]]:
     return listed, frozenset(parents)
 
 
-def spelling(kind: str, key: Any) -> str:
+def key_as_in_table(kind: str, key: Any) -> str:
     """Return a top-level key as the table spells it, since kustomize ignores the case of keys.
 
     A key that the table lacks is returned unchanged.
@@ -171,7 +171,7 @@ def _spellings(kind: str) -> dict[str, str]:
     return {path.casefold(): path for paths in _paths(kind) for path in paths}
 
 
-def unread_fields(kind: str, value: Any, start: str = "") -> Iterator[str]:
+def unlisted_fields(kind: str, value: Any, start: str = "") -> Iterator[str]:
     """Yield the paths of the fields that are set in `value`, and that the table lacks.
 
     `start` is the path of `value` itself, with a final dot. An empty or false field is not set.
@@ -186,17 +186,17 @@ def unread_fields(kind: str, value: Any, start: str = "") -> Iterator[str]:
             # Even an empty generator has an effect: `clusters: {}` selects all clusters.
             is_set = child not in (None, "", [], {}, False) or start.endswith("generators.")
             if path in parents:
-                yield from unread_fields(kind, child, f"{path}.")
+                yield from unlisted_fields(kind, child, f"{path}.")
             elif path not in listed and is_set:
                 yield path
 
 
-def require_read(kind: str, value: Any, owner: str = "") -> None:
+def require_known_fields(kind: str, value: Any, owner: str = "") -> None:
     """Raise OutOfReachError if `value`, a spec or a kustomization, sets a field that is not known.
 
     `owner` names the object in the message. Without it, the message says "its field".
     """
-    paths = list(dict.fromkeys(unread_fields(kind, value)))
+    paths = list(dict.fromkeys(unlisted_fields(kind, value)))
     if not paths:
         return
     fields = f"{inflect(len(paths), 'field', 'fields')} {join_names(paths)}"

@@ -45,7 +45,7 @@ class UnchangedBuilds(Record, dict=True):
     base: Manifests
     """The manifests of the touched builds before the change."""
 
-    def items(self) -> list[tuple[Build, Item]]:
+    def relevant_objects(self) -> list[tuple[Build, Item]]:
         """Return the unchanged objects that the change may depend on, each after its build."""
         relevant: list[tuple[Build, Item]] = []
         for kind, word in _POLICY_WORDS.items():

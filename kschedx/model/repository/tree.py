@@ -47,7 +47,7 @@ class TreeEntry(enum.Enum):
 
 
 @lru_cache(maxsize=65536)  # the overlays of a base ask for the same paths
-def within(folder: str, path: str) -> str:
+def join_in_tree(folder: str, path: str) -> str:
     """Join `folder` and `path`, and return the normalized path from the root.
 
     Raises OutOfReachError if the result would leave the tree.
@@ -96,7 +96,9 @@ class Tree:
         real, entry = self._resolve(folder)
         return sorted(self.entries(real)) if entry is TreeEntry.FOLDER else []
 
-    def below(self, folder: str, hidden: Callable[[str], bool] = lambda _: False) -> Iterator[str]:
+    def files_below(
+        self, folder: str, hidden: Callable[[str], bool] = lambda _: False
+    ) -> Iterator[str]:
         """Yield the paths of all files below a folder, at any depth.
 
         A subfolder whose name starts with a dot is entered only if `hidden` returns True for that
@@ -111,7 +113,7 @@ class Tree:
                 count += 1
                 if count > MAX_FILES:
                     raise RenderError(f"it has more than {MAX_FILES:,} files")
-                path = within(current, name)
+                path = join_in_tree(current, name)
                 entry = self._entry_at(path)
                 if entry is TreeEntry.FILE:
                     yield path
@@ -122,12 +124,12 @@ class Tree:
     def matching(self, pattern: str) -> list[str]:
         """Return the files and folders that match a pattern, whose wildcards stop at a slash."""
         paths = [ROOT]
-        for segment in within(ROOT, pattern).split("/"):
+        for segment in join_in_tree(ROOT, pattern).split("/"):
             if not has_wildcard(segment):
-                paths = [within(path, segment) for path in paths]
+                paths = [join_in_tree(path, segment) for path in paths]
                 continue
             children = ((path, name) for path in paths for name in self.names(path))
-            paths = [within(path, name) for path, name in children if matches(name, segment)]
+            paths = [join_in_tree(path, name) for path, name in children if matches(name, segment)]
             if len(paths) > MAX_FILES:
                 raise RenderError(f"a pattern matches more than {MAX_FILES:,} files")
         return [path for path in paths if self._entry_at(path)]
@@ -154,14 +156,16 @@ class Tree:
         """Do the work of `_resolve`: walk down `path` from the root, one name at a time."""
         real = ROOT
         entry = TreeEntry.FOLDER
-        names = within(ROOT, path).split("/") if path != ROOT else []
+        names = join_in_tree(ROOT, path).split("/") if path != ROOT else []
         for index, name in enumerate(names):
             child = self.entries(real).get(name) if entry is TreeEntry.FOLDER else None
             if child is None or links > _MAX_LINKS:
                 return path, None
             if child is TreeEntry.LINK:
-                target = os.fsdecode(self.read(within(real, name)).content)
-                return self._resolve(join(within(real, target), *names[index + 1 :]), links + 1)
+                target = os.fsdecode(self.read(join_in_tree(real, name)).content)
+                return self._resolve(
+                    join(join_in_tree(real, target), *names[index + 1 :]), links + 1
+                )
             real = name if real == ROOT else f"{real}/{name}"
             entry = child
         return real, entry
@@ -267,7 +271,7 @@ class IgnoringTree(Tree):
     def _rules(self, folder: str) -> list[tuple[str, str]]:
         """Return the rules of `folder` and its parents, as pairs of a path prefix and a rule."""
         inherited = self._first_rules if folder == ROOT else self._rules(parent_folder(folder))
-        file = self.whole.file(within(folder, self._file_name))
+        file = self.whole.file(join_in_tree(folder, self._file_name))
         lines = file.content.decode(errors="replace").splitlines() if file else []
         prefix = "" if folder == ROOT else f"{folder}/"
         return [*inherited, *((prefix, line) for line in lines)]

@@ -13,13 +13,20 @@ from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
-from kschedx.model.repository.builds import Build, Item, Unreachable, as_json, first_mapping, parsed
+from kschedx.model.repository.builds import (
+    Build,
+    Item,
+    UnrenderableBuild,
+    as_json,
+    first_mapping,
+    parse_documents,
+)
 from kschedx.model.repository.charts import VALUES_FILE
 from kschedx.model.repository.downloads import Downloads
 from kschedx.model.repository.helm import HelmBuild
 from kschedx.model.repository.problems import ParseError, RenderError
 from kschedx.model.repository.programs import ProgramError
-from kschedx.model.repository.tree import File, Tree, parent_folder, within
+from kschedx.model.repository.tree import File, Tree, join_in_tree, parent_folder
 from kschedx.model.snapshot.files.sources import is_encrypted
 from kschedx.model.snapshot.files.unrendered import CHART
 from kschedx.model.snapshot.snapshot import Source
@@ -33,7 +40,7 @@ _MAX_BLANKS: Final = 20
 """The most empty defaults of a chart that are filled in on trial."""
 
 
-class ChartWithoutValues(Unreachable, dict=True, kw_only=True):
+class ChartWithoutValues(UnrenderableBuild, dict=True, kw_only=True):
     """A chart whose values are not known, so that only its syntax is checked."""
 
     with_defaults: HelmBuild
@@ -53,7 +60,7 @@ def errors_in_values(build: HelmBuild) -> Iterator[ParseError]:
         if _PLACEHOLDER.search(file.content) or is_encrypted(file.content):
             continue
         try:
-            parsed(file.content, file.origin)
+            parse_documents(file.content, file.origin)
         except RenderError as error:
             match = re.search(r", line (\d+)", str(error))
             line = int(match[1]) if match else 1
@@ -87,15 +94,15 @@ def values_files_near(chart_folder: str, tree: Tree) -> list[str]:
 
     The chart's own values.yaml is left out.
     """
-    folders = chart_folder, within(chart_folder, "values"), parent_folder(chart_folder)
-    paths = (within(folder, name) for folder in folders for name in tree.names(folder))
-    defaults = within(chart_folder, VALUES_FILE)
+    folders = chart_folder, join_in_tree(chart_folder, "values"), parent_folder(chart_folder)
+    paths = (join_in_tree(folder, name) for folder in folders for name in tree.names(folder))
+    defaults = join_in_tree(chart_folder, VALUES_FILE)
     return [
         path for path in dict.fromkeys(paths) if _NAMED_AS_VALUES.search(path) and path != defaults
     ]
 
 
-def with_one_blank_filled(build: Build) -> Iterator[HelmBuild]:
+def with_one_empty_default_filled(build: Build) -> Iterator[HelmBuild]:
     """Yield copies of a chart's build, each with one empty default set to a dummy word.
 
     Yield nothing unless the build has only the chart's default values.

@@ -74,11 +74,11 @@ class Variables(Record):
     is_complete: bool = True
     """Whether all sources of variables were read, so that a missing variable is really unset."""
 
-    def in_object(self, manifest: bytes) -> bytes:
+    def substitute_in_object(self, manifest: bytes) -> bytes:
         """Return the text of an object with its variables replaced, unless it opts out."""
         if b"$" not in manifest or _DISABLED.search(manifest):
             return manifest
-        return self.in_text(manifest.decode(errors="replace")).encode()
+        return self.substitute_in_text(manifest.decode(errors="replace")).encode()
 
     def undefined_in(self, manifest: bytes) -> list[str]:
         """Return the variables in a manifest that are known to have neither value nor default."""
@@ -91,7 +91,7 @@ class Variables(Record):
         )
         return [name for name in dict.fromkeys(without_default) if name not in self.values]
 
-    def in_text(self, text: str) -> str:
+    def substitute_in_text(self, text: str) -> str:
         """Return `text` with its variables replaced."""
         return _VARIABLE.sub(self._replacement_for, text)
 
@@ -105,7 +105,7 @@ class Variables(Record):
         if default := _DEFAULT.fullmatch(match["rest"]):
             is_unset = value == "" or (name not in self.values and self.is_complete)
             if is_unset:
-                return self.in_text(default[1])
+                return self.substitute_in_text(default[1])
             return value or as_written
         if value is None or len(value) > _MAX_VALUE_LENGTH:
             return as_written

@@ -18,18 +18,18 @@ from typing import Any, Final
 
 from kschedx.model.api.release import Release
 from kschedx.model.repository.builds import Name, as_json
-from kschedx.model.repository.charts import Chart, local_chart, unpacked
+from kschedx.model.repository.charts import Chart, local_chart, unpack_chart
 from kschedx.model.repository.downloads import Downloads
 from kschedx.model.repository.kustomize import kustomization_in
-from kschedx.model.repository.kustomize_collector import Collector
+from kschedx.model.repository.kustomize_collector import KustomizeCollector
 from kschedx.model.repository.masking import safe_message
 from kschedx.model.repository.problems import OutOfReachError, RenderError
 from kschedx.model.repository.programs import (
     ProgramError,
+    cleanup_on_signals,
     environment_of_user,
     find_program,
     run,
-    stopped_by_signals,
     temporary_copy,
 )
 from kschedx.model.repository.tree import File, Tree, WorkTree
@@ -77,7 +77,7 @@ class Workstation:
         except (ValueError, KeyError, TypeError):
             raise OutOfReachError("the output of helm history cannot be read") from None
 
-    def stored(self, namespace: str, release: str, revision: int, *command: str) -> Any:
+    def read_revision(self, namespace: str, release: str, revision: int, *command: str) -> Any:
         """Return the parsed output of a helm command, such as "status", for one revision."""
         arguments = *command, f"--revision={revision}", "--output=json"
         try:
@@ -85,7 +85,7 @@ class Workstation:
         except ValueError:
             raise OutOfReachError(f"the output of helm {command[0]} cannot be read") from None
 
-    def objection_to(self, namespace: str, release: str, objects: Sequence[Any]) -> str:
+    def dry_run_error(self, namespace: str, release: str, objects: Sequence[Any]) -> str:
         """Return the error with which Helm would refuse `objects` in a release; empty if none.
 
         Helm refuses, for example, an object that already exists and belongs to another release.
@@ -96,7 +96,7 @@ class Workstation:
         """Check a chart with only `template` against the cluster. Return helm's error, if any."""
         assert self.cluster_options is not None
         files = {**_EMPTY_CHART, "templates/objects.yaml": template}
-        with stopped_by_signals(), temporary_copy(files) as folder:
+        with cleanup_on_signals(), temporary_copy(files) as folder:
             command = (
                 find_program("helm"),
                 "template",
@@ -139,7 +139,9 @@ class Workstation:
                 raise RenderError(f"the folder {reference} has no Chart.yaml")
             return local_chart(*_locate_in_tree(reference))
         try:
-            return Chart(unpacked(self.downloads.users_chart(reference, options)))
+            return Chart(
+                unpack_chart(self.downloads.chart_with_user_credentials(reference, options))
+            )
         except OutOfReachError as error:
             if has_repository or "://" in reference:
                 raise
@@ -171,10 +173,12 @@ class Workstation:
         file_path, content = kustomization
         name = Name(KUSTOMIZATION, "", folder)
         source = Source(file_path, 1, 1)
-        build = Collector(self.downloads, server).build(tree, folder, content, name, source)
+        build = KustomizeCollector(self.downloads, server).build(
+            tree, folder, content, name, source
+        )
         if build.gaps:  # some of its input, such as a remote resource, could not be read
             raise OutOfReachError(build.gaps[0].why)
-        with stopped_by_signals():
+        with cleanup_on_signals():
             return [item.value for item in build.objects(self.downloads)]
 
 

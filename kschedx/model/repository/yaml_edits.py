@@ -17,11 +17,11 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.model.repository.plain_values import ABSENT, NewValue, with_part
+from kschedx.model.repository.plain_values import ABSENT, NewValue, with_value_at
 from kschedx.model.repository.yaml_nodes import YamlNode, documents_of
 from kschedx.model.snapshot.files.convert import BOOLEAN_WORDS
 from kschedx.model.snapshot.files.field_path import Address
-from kschedx.model.snapshot.files.yaml_values import resolve
+from kschedx.model.snapshot.files.yaml_values import resolve_scalar
 
 _PLAIN: Final = lazy_compile(r"[A-Za-z0-9/][\w./%-]*")
 """Pattern of a string whose characters need no quotes."""
@@ -33,7 +33,7 @@ class NotEditableError(Exception):
     """The text has an alias, a variable or a form that cannot be changed safely."""
 
 
-class Block(list[Any]):
+class LiteralBlockList(list[Any]):
     """A list that is written as YAML within a literal block (`|-`), such as an inline patch."""
 
 
@@ -44,7 +44,7 @@ def with_value(text: str, address: Address, value: Any) -> str:
     cannot be changed safely.
     """
     old = documents_of(text).value
-    new = with_part(old, address, value)
+    new = with_value_at(old, address, value)
     if re.search(r"(?m)^sops:|^\s*\"sops\":", text):  # the checksum of SOPS covers all values
         raise NotEditableError
     if old in ([], [None]) and new:  # the file has no values yet
@@ -92,7 +92,7 @@ def _apply_change(text: str, address: Address, value: Any) -> str:
     if parent is None or is_whole_document or has_anchor_or_alias:
         raise NotEditableError
     if node is None:
-        return _append_entry(text, parent, with_part(None, address[-1:], value))
+        return _append_entry(text, parent, with_value_at(None, address[-1:], value))
     if _COMPUTED.search(text, node.start, node.end):
         raise NotEditableError
     if value is ABSENT:
@@ -107,7 +107,9 @@ def _replace_value(text: str, parent: YamlNode, node: YamlNode, value: Any) -> s
     needs_block = is_collection and parent.is_block
     changes_layout = node.is_block or not old_text or needs_block
     if not node.key or not changes_layout:
-        return text[: node.start] + scalar_like(old_text, value, text) + text[node.end :]
+        return (
+            text[: node.start] + format_with_same_quotes(old_text, value, text) + text[node.end :]
+        )
     # Everything from the key's colon to the end of the old value is written anew.
     after_key = text.index(":", node.key.end) + 1
     before = text[:after_key]
@@ -120,7 +122,7 @@ def _replace_value(text: str, parent: YamlNode, node: YamlNode, value: Any) -> s
     return f"{before} {_format_flow(value)}{comment}{after}"
 
 
-def scalar_like(old: str, value: Any, text: str) -> str:
+def format_with_same_quotes(old: str, value: Any, text: str) -> str:
     """Return `value` written on one line, with the same quotes as the `old` text that it replaces.
 
     `text` is the whole file. If that is JSON, so is the result.
@@ -134,20 +136,20 @@ def scalar_like(old: str, value: Any, text: str) -> str:
 
 def _append_entry(text: str, parent: YamlNode, entry: Any) -> str:
     """Return `text` with a new last entry in `parent`. `entry` is `{key: value}` or `[item]`."""
-    last = list(parent.parts.values())[-1]
+    last = list(parent.children.values())[-1]
     last_start = _entry_start(text, parent, last)
     if parent.is_block:
         return _insert_block(text, parent.end, entry, _column(text, last_start))
     # In flow style, the new entry gets a line of its own if the last entry has one.
     line_break = re.search(r"\r?\n *\Z", text[parent.start : last_start])
     separator = line_break[0] if line_break else " "
-    without_brackets = scalar_like("", entry, text)[1:-1]
+    without_brackets = format_with_same_quotes("", entry, text)[1:-1]
     return f"{text[: last.end]},{separator}{without_brackets}{text[last.end :]}"
 
 
 def _remove_entry(text: str, parent: YamlNode, node: YamlNode) -> str:
     """Return `text` without `node`, which must not be the only entry of `parent`."""
-    siblings = list(parent.parts.values())
+    siblings = list(parent.children.values())
     start = _entry_start(text, parent, node)
     line_start = start - _column(text, start)
     index = siblings.index(node)
@@ -197,7 +199,7 @@ def _block_lines(value: Any) -> Iterator[str]:
             if isinstance(child, dict | list) and child:
                 yield (
                     f"{_format_flow(key)}: |-"
-                    if isinstance(child, Block)
+                    if isinstance(child, LiteralBlockList)
                     else f"{_format_flow(key)}:"
                 )
                 yield from (f"  {line}" for line in _block_lines(child))
@@ -222,4 +224,4 @@ def _format_flow(value: Any) -> str:
         return f"[{', '.join(map(_format_flow, value))}]"
     # A string needs quotes if it would be read as another type, as "yes" and "1" would.
     is_plain = isinstance(value, str) and _PLAIN.fullmatch(value) and value not in BOOLEAN_WORDS
-    return str(value) if is_plain and resolve(value) == value else json.dumps(value)
+    return str(value) if is_plain and resolve_scalar(value) == value else json.dumps(value)

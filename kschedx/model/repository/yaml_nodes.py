@@ -15,7 +15,7 @@ from typing import Any, Final, NamedTuple
 import yaml
 
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.model.snapshot.files.yaml_values import LOADER, MAX_DEPTH, resolve
+from kschedx.model.snapshot.files.yaml_values import LOADER, MAX_DEPTH, resolve_scalar
 
 _LINE_START: Final = lazy_compile("\\A\ufeff?|\r\n|[\n\r\x85\u2028\u2029]|\\Z")
 """Pattern that ends where a line starts: after a byte order mark or a line break of YAML 1.1."""
@@ -28,7 +28,7 @@ class YamlNode(NamedTuple):
     end: int
     value: Any
     """The value as a dict, list or scalar. An alias is not resolved, but kept as its text."""
-    parts: dict[str | int, YamlNode]
+    children: dict[str | int, YamlNode]
     """The child nodes, by key or by index; empty for a scalar."""
     key: YamlNode | None = None
     """The node of the key, if this node is a value in a mapping."""
@@ -41,7 +41,7 @@ class YamlNode(NamedTuple):
         """Return the node that these keys and indexes lead to; None if there is none."""
         if not address:
             return self
-        child = self.parts.get(address[0])
+        child = self.children.get(address[0])
         return None if child is None else child.get(*address[1:])
 
 
@@ -92,7 +92,7 @@ def _read_node(
             if len(embedded) == 1 and isinstance(embedded[0].value, dict | list):
                 return embedded[0]
         # Only a plain scalar, which has no style, can be a number, a boolean or null.
-        value: Any = first.value if first.style else resolve(first.value)
+        value: Any = first.value if first.style else resolve_scalar(first.value)
         end = start + len(text[start:end].rstrip())
         return YamlNode(start, end, value, {}, is_shared=is_shared)
 

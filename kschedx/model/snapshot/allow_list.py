@@ -1,9 +1,9 @@
 """The allow-list of string fields that may be written to a snapshot file.
 
 `kschedx snapshot` saves a cluster to a file that people share, so the file must not leak secrets.
-When an object is read, it keeps only the fields declared in kschedx.model.api. `TEXTS` assigns a
-category, such as "label key" or "message", to each declared field that holds strings. A string
-field that is not in `TEXTS` cannot be saved, so a newly added field cannot leak.
+When an object is read, it keeps only the fields declared in kschedx.model.api. `FIELD_CATEGORIES`
+assigns a category, such as "label key" or "message", to each declared field that holds strings. A
+string field that is not in `FIELD_CATEGORIES` cannot be saved, so a newly added field cannot leak.
 
 The tables come first. `Rewriter` then applies one function per category to a whole object, and
 `apply_allow_list`, at the end, is the rewriter that removes what may not be saved.
@@ -17,15 +17,15 @@ import msgspec.inspect as types
 
 from kschedx.base.credentials import without_credentials
 from kschedx.base.record import replace
-from kschedx.model.api.cluster_autoscaler import DAEMON_POD, SCALE_UP_DELAY
+from kschedx.model.api.cluster_autoscaler import DAEMON_POD_ANNOTATION, SCALE_UP_DELAY_ANNOTATION
 from kschedx.model.api.meta import StringMap, Struct
 from kschedx.model.api.optional import (
-    ELASTIC,
+    ELASTIC_JOB_ANNOTATION,
     EXTENDED_RESOURCE_CLAIM,
-    GATED_BY,
-    GROUP_SIZE,
-    MIN_PARALLELISM,
-    READ_AS,
+    GATED_BY_ANNOTATION,
+    GROUP_SIZE_ANNOTATION,
+    MIN_PARALLELISM_ANNOTATION,
+    ORIGINAL_VERSION_ANNOTATION,
 )
 from kschedx.model.api.pod import PodCondition
 from kschedx.model.api.quantity import is_quantity
@@ -65,7 +65,7 @@ from kschedx.model.snapshot.custom_resources import (
     UNREADABLE,
     CustomResource,
     Leaf,
-    through_pod_spec,
+    change_pod_setting,
 )
 from kschedx.model.snapshot.managed_fields import NODE_WRITERS, WRITTEN_AT
 from kschedx.model.snapshot.other_objects import KIND_NAMES
@@ -305,7 +305,7 @@ _FIELDS_BY_CATEGORY: Final[Mapping[TextCategory, str]] = {
     """,
 }
 """The string fields of each category, as "Type.field", separated by whitespace."""
-TEXTS: Final = {
+FIELD_CATEGORIES: Final = {
     field: category for category, fields in _FIELDS_BY_CATEGORY.items() for field in fields.split()
 }
 """The category of each string field, keyed by "Type.field".
@@ -325,8 +325,8 @@ ANNOTATIONS: Final[Mapping[str, TextCategory]] = {
     "pv.kubernetes.io/bind-completed": TextCategory.PRESENCE,
     "pv.kubernetes.io/bound-by-controller": TextCategory.PRESENCE,
     "pv.kubernetes.io/provisioned-by": TextCategory.PRESENCE,
-    DAEMON_POD: TextCategory.WORD,
-    SCALE_UP_DELAY: TextCategory.DURATION,
+    DAEMON_POD_ANNOTATION: TextCategory.WORD,
+    SCALE_UP_DELAY_ANNOTATION: TextCategory.DURATION,
     EXTENDED_RESOURCE_CLAIM: TextCategory.WORD,
     FARGATE_OPT_OUT[0]: TextCategory.VALUE,
     EXCLUSIVE_TOPOLOGY: TextCategory.KEY,
@@ -337,11 +337,11 @@ ANNOTATIONS: Final[Mapping[str, TextCategory]] = {
     FLUX_APPLY: TextCategory.WORD,
     FLUX_RECONCILE: TextCategory.WORD,
     GUARDS_ANNOTATION: TextCategory.WORDS,
-    ELASTIC: TextCategory.WORD,
-    GATED_BY: TextCategory.NAME,
-    GROUP_SIZE: TextCategory.NUMBER,
-    MIN_PARALLELISM: TextCategory.NUMBER,
-    READ_AS: TextCategory.GROUP,
+    ELASTIC_JOB_ANNOTATION: TextCategory.WORD,
+    GATED_BY_ANNOTATION: TextCategory.NAME,
+    GROUP_SIZE_ANNOTATION: TextCategory.NUMBER,
+    MIN_PARALLELISM_ANNOTATION: TextCategory.NUMBER,
+    ORIGINAL_VERSION_ANNOTATION: TextCategory.GROUP,
     RELEASE_NAME: TextCategory.NAME,
     AUTOPILOT_ADJUSTMENT: TextCategory.PRESENCE,
     VPA_UPDATES: TextCategory.VPA_UPDATES,
@@ -372,8 +372,8 @@ ANNOTATIONS: Final[Mapping[str, TextCategory]] = {
     **{key: TextCategory.WORD for key, _ in PAUSE_MARKS},
     **dict.fromkeys((*MACHINE_ANNOTATIONS, *OWNER_ANNOTATIONS), TextCategory.NAME),
     **dict.fromkeys(NAMESPACE_SELECTORS, TextCategory.SELECTOR),
-    **dict.fromkeys(reloader.SWITCHES, TextCategory.WORD),
-    **dict.fromkeys(reloader.LISTS, TextCategory.NAMES),
+    **dict.fromkeys(reloader.RELOADER_BOOLEAN_ANNOTATIONS, TextCategory.WORD),
+    **dict.fromkeys(reloader.RELOADER_LIST_ANNOTATIONS, TextCategory.NAMES),
     **dict.fromkeys(SWITCH_ANNOTATIONS, TextCategory.WORD),
     **dict.fromkeys(OVERRIDE_ANNOTATIONS, TextCategory.QUANTITY),
 }
@@ -409,7 +409,7 @@ class Rewriter:
     def _rewrite_custom_field(self, leaf: Leaf, value: Any) -> Any:
         """Rewrite one field in the spec of a custom resource. `leaf` says what the field holds."""
         if not isinstance(leaf, Scalar):  # a part of a pod spec, such as its tolerations
-            return through_pod_spec(leaf, value, self)
+            return change_pod_setting(leaf, value, self)
         is_text = isinstance(value, str) and value != UNREADABLE
         convert = self._conversions.get(TextCategory(leaf.value)) if is_text else None
         return convert(value) if convert and value else value
@@ -432,13 +432,17 @@ class Rewriter:
         `info` is msgspec's description of the field's type, and `field` is "Type.field".
         """
         if isinstance(info, types.DictType) and isinstance(info.value_type, types.StructType):
-            convert_key = self._conversions.get(TEXTS[field]) or (lambda key: key)
+            convert_key = self._conversions.get(FIELD_CATEGORIES[field]) or (lambda key: key)
             return lambda items: {convert_key(key): self(item) for key, item in items.items()}
         if isinstance(info, types.StrType | types.DictType):
-            return self._conversions.get(TEXTS[field])
+            return self._conversions.get(FIELD_CATEGORIES[field])
         if isinstance(info, types.StructType):
             # A few nested objects, such as a pod's conditions, have a category as a whole.
-            convert_whole = self._conversions.get(TEXTS[field]) if field in TEXTS else None
+            convert_whole = (
+                self._conversions.get(FIELD_CATEGORIES[field])
+                if field in FIELD_CATEGORIES
+                else None
+            )
             return convert_whole or (self if self._fields_to_convert(info.cls) else None)
         if isinstance(info, types.VarTupleType):
             convert = self._conversion_for(info.item_type, field)
@@ -542,7 +546,7 @@ apply_older_allow_list: Final = Rewriter(
 Older snapshot files lack these (see `Snapshot.lacks_switches`), so they must not count when an
 object from such a file is compared with a manifest.
 """
-keep_messages: Final = Rewriter(
+apply_allow_list_with_messages: Final = Rewriter(
     {**_ALLOW_LIST_CONVERSIONS, TextCategory.PHRASES: without_credentials}
 )
 """Like `apply_allow_list`, but for --with-messages.

@@ -17,7 +17,7 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
 from kschedx.model.api.cluster_autoscaler import (
     INITIALIZING,
-    STATUS_MAP,
+    STATUS_CONFIG_MAP,
     AutoscalerStatus,
     NodeGroupStatus,
 )
@@ -39,7 +39,7 @@ def yaml_values(text: str, name: str) -> Iterator[Any]:
 
 _STATUS_KEY: Final = "status"
 _TEMPLATE_KEY_PREFIX: Final = "template of "
-"""The prefix of the keys that `template_entry` makes.
+"""The prefix of the keys that `node_template_entry` makes.
 
 No real ConfigMap can have such a key, because it contains spaces.
 """
@@ -61,7 +61,7 @@ def read_status(data: StringMap) -> AutoscalerStatus | None:
 def _parse_status(text: str) -> AutoscalerStatus | None:
     """Parse the status, in YAML or in the older plain text; None if the text is neither."""
     try:
-        value = parse_legacy_status(text) or next(yaml_values(text, STATUS_MAP), None)
+        value = parse_legacy_status(text) or next(yaml_values(text, STATUS_CONFIG_MAP), None)
         if not isinstance(value, dict) or not any(key in value for key in _TELLTALE_KEYS):
             return None
         status = convert(value, AutoscalerStatus)
@@ -132,7 +132,7 @@ def with_node_groups(
     return data | {_STATUS_KEY: msgspec.json.encode(changed).decode()}
 
 
-def template_entry(group: str, node: Node) -> StringMap:
+def node_template_entry(group: str, node: Node) -> StringMap:
     """Return an entry for the ConfigMap's data that says what the nodes of a new group look like.
 
     A fix may propose a node group that does not exist yet, and so has no node to copy. `node` is
@@ -141,7 +141,7 @@ def template_entry(group: str, node: Node) -> StringMap:
     return {f"{_TEMPLATE_KEY_PREFIX}{group}": msgspec.json.encode(node).decode()}
 
 
-def template_in(data: StringMap, group: str) -> Node | None:
-    """Return the node that `template_entry` has stored for a group; None if there is none."""
+def read_node_template(data: StringMap, group: str) -> Node | None:
+    """Return the node that `node_template_entry` has stored for a group; None if there is none."""
     text = data.get(f"{_TEMPLATE_KEY_PREFIX}{group}")
     return msgspec.json.decode(text, type=Node) if text else None

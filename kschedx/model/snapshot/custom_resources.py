@@ -20,7 +20,7 @@ from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object, Struct
 from kschedx.model.api.numbers import Int32
 from kschedx.model.api.pod import PodSpec
-from kschedx.model.ecosystem.compared_operators import COMPARED, Additions
+from kschedx.model.ecosystem.compared_operators import COMPARED_OPERATORS, OperatorAdditions
 from kschedx.model.ecosystem.operator_roles import only_roles
 from kschedx.model.ecosystem.operators import OWNER_KINDS
 from kschedx.model.ecosystem.owner_kind import (
@@ -36,7 +36,7 @@ from kschedx.model.ecosystem.owner_kind import (
     OwnerKind,
     Scalar,
 )
-from kschedx.model.ecosystem.pod_replacement import REPLACEMENTS, UNLISTED
+from kschedx.model.ecosystem.pod_replacement import REPLACEMENTS, UNKNOWN_OPERATOR
 
 UNREADABLE: Final = "unreadable"
 """The value that replaces a field of the wrong type. One bad resource must not hide a cluster."""
@@ -68,19 +68,19 @@ class CustomResource(Object, frozen=True, kw_only=True):
         force_setattr(self, "spec", self.rewritten_spec(_normalize_field))
 
     @property
-    def known(self) -> OwnerKind:
+    def owner_kind(self) -> OwnerKind:
         """The entry for this resource's kind in the table of operators."""
         return OWNER_KINDS[self.group, self.kind]
 
     @property
-    def pause(self) -> str:
+    def pause_clause(self) -> str:
         """A clause such as "Cluster pg is hibernated (...)"; empty if it is not paused."""
         return self.paused_as and f"{self.kind} {self.name} is {self.paused_as}"
 
     @property
     def paused_as(self) -> str:
         """How the resource is paused, such as "hibernated (KEY: VALUE)"; empty if it is not."""
-        for pause in self.known.pauses:
+        for pause in self.owner_kind.pauses:
             key, value = pause.mark or ("spec.paused", "true")
             marks = self.metadata.labels if pause.is_label else self.metadata.annotations
             if marks.get(key) == value or self.value("paused"):
@@ -88,9 +88,9 @@ class CustomResource(Object, frozen=True, kw_only=True):
         return ""
 
     @property
-    def stop(self) -> str:
+    def stop_mark(self) -> str:
         """The annotation that leaves the resource without pods, as "KEY: true"; empty if unset."""
-        key = self.known.stop_annotation
+        key = self.owner_kind.stop_annotation
         is_set = key and self.metadata.annotations.get(key, "").lower() == "true"
         return f"{key}: true" if is_set else ""
 
@@ -146,7 +146,7 @@ def _define_subclass(group: str, kind: str) -> Any:
     # Kinds are looked up by the name of their class, so it must not be that of a built-in kind.
     name = f"{kind}.{group}" if kind in ("DaemonSet", "Service") else kind
     class_variables = {"group": group, "kind": kind}
-    has_health = REPLACEMENTS.get((group, kind), UNLISTED).bad_health
+    has_health = REPLACEMENTS.get((group, kind), UNKNOWN_OPERATOR).bad_health
     fields: list[Any] = [("status", HealthStatus | None, None)] if has_health else []
     return msgspec.defstruct(
         name, fields, bases=(CustomResource,), namespace=class_variables, module=__name__
@@ -176,8 +176,8 @@ def _kept_paths(group: str, kind: str) -> dict[str, Leaf]:
     """
     owner_kind = OWNER_KINDS[group, kind]
     leaves: dict[str, Leaf] = {path: setting for setting, path in owner_kind.read_paths.items()}
-    leaves |= owner_kind.settings
-    leaves |= COMPARED.get((group, kind), Additions()).read_paths
+    leaves |= owner_kind.extra_fields
+    leaves |= COMPARED_OPERATORS.get((group, kind), OperatorAdditions()).read_paths
     paths: dict[str, Leaf] = {}
     parts = owner_kind.parts or ("",)
     for part in (*parts, *owner_kind.other_paths):
@@ -283,7 +283,7 @@ class _Scalars(Struct, frozen=True):
     text: str | None = None
 
 
-def through_pod_spec(setting: str, value: Any, change: Callable[[PodSpec], PodSpec]) -> Any:
+def change_pod_setting(setting: str, value: Any, change: Callable[[PodSpec], PodSpec]) -> Any:
     """Apply a function for whole pod specs to one part of a pod spec, and return the changed part.
 
     `setting` names the part, such as "tolerations" or "affinity.nodeAffinity", and `value` is its
@@ -318,9 +318,9 @@ _EMPTY_VALUE_TYPES: Final[Mapping[str, Callable[[], Any]]] = {
 
 def _convert_to_type(value: Any, cls: Any) -> Any:
     """Convert plain values into an instance of `cls`. Raises WrongTypeError."""
-    from kschedx.model.snapshot.files.convert import convert, with_texts
+    from kschedx.model.snapshot.files.convert import convert, keep_string_spellings
 
-    return convert(with_texts(value, cls), cls)
+    return convert(keep_string_spellings(value, cls), cls)
 
 
 def _normalize_field(leaf: Leaf, value: Any) -> Any:
@@ -333,6 +333,6 @@ def _normalize_field(leaf: Leaf, value: Any) -> Any:
         if isinstance(leaf, Scalar):
             name = leaf.value if leaf in (Scalar.FLAG, Scalar.NUMBER) else "text"
             return getattr(_convert_to_type({name: value}, _Scalars), name)
-        return through_pod_spec(leaf, value, lambda spec: spec)
+        return change_pod_setting(leaf, value, lambda spec: spec)
     except ValueError:
         return UNREADABLE

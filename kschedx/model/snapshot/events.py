@@ -18,14 +18,14 @@ from functools import lru_cache
 from typing import Any, Final
 
 from kschedx.base.record import replace
-from kschedx.model.api.cluster_autoscaler import STATUS_MAP
+from kschedx.model.api.cluster_autoscaler import STATUS_CONFIG_MAP
 from kschedx.model.api.core import ConfigMap
 from kschedx.model.api.event import Event
 from kschedx.model.api.karpenter import NodeClaim, NodePool
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.other_object import OtherObject
-from kschedx.model.api.pod import MIRROR, Pod, PodCondition
+from kschedx.model.api.pod import MIRROR_POD_ANNOTATION, Pod, PodCondition
 from kschedx.model.api.storage import ObjectReference, PersistentVolume, PersistentVolumeClaim
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.ecosystem.event_phrases import (
@@ -36,7 +36,7 @@ from kschedx.model.ecosystem.event_phrases import (
 )
 from kschedx.model.snapshot.kinds import BY_TYPE, POD_OWNERS, WORKLOADS, Kind
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.model.snapshot.unknown_fields import UID
+from kschedx.model.snapshot.unknown_fields import UNKNOWN_UID_PREFIX
 
 FAILED_CREATE: Final = "FailedCreate"
 """The reason with which a controller reports that the API server rejects its pod."""
@@ -81,7 +81,7 @@ def event_subjects(pods: Iterable[Pod], snapshot: Snapshot) -> Iterator[Object]:
                 yield claim
 
 
-def short_workloads(snapshot: Snapshot) -> list[Workload]:
+def workloads_lacking_pods(snapshot: Snapshot) -> list[Workload]:
     """Return the workloads that have fewer pods than they should.
 
     Only direct owners of pods count, so a ReplicaSet is returned and not its Deployment.
@@ -127,7 +127,7 @@ def _select_events(snapshot: Snapshot) -> dict[str, Event]:
 
     events: dict[str, Event] = {}
     latest_key_by_reporter: dict[tuple[str, ...], str] = {}
-    for key, event in sorted(snapshot.all(Event).items(), key=lambda pair: pair[1].seen_at):
+    for key, event in sorted(snapshot.all(Event).items(), key=lambda pair: pair[1].last_seen_at):
         subject = _subject_of(event, snapshot, custom_objects)
         if event.reason == PREEMPTED and id(subject) not in waiting_ids:
             # A preempted pod is deleted, so its Event moves to another pod of its controller.
@@ -160,7 +160,7 @@ def _ids_of_waiting_objects(snapshot: Snapshot) -> set[int]:
     ids = {id(item) for item in event_subjects(snapshot.all(Pod).values(), snapshot)}
     for claim in snapshot.all(PersistentVolumeClaim).values():
         # Pasted output of kubectl, which has no uids, may show a claim but not its pod.
-        if claim.metadata.uid.startswith(UID) and not claim.spec.volume_name:
+        if claim.metadata.uid.startswith(UNKNOWN_UID_PREFIX) and not claim.spec.volume_name:
             ids.add(id(claim))
     return ids
 
@@ -181,8 +181,8 @@ def _subject_if_always_kept(event: Event) -> ObjectReference | None:
     kind = reference.kind.partition(".")[0]
     if event.reason in NODE_HISTORY and reference.kind == Node.kind_name:
         return ObjectReference(Node.kind_name, "", reference.name)
-    if reference.name == STATUS_MAP and event.type == "Warning":
-        return ObjectReference(ConfigMap.kind_name, event.namespace, STATUS_MAP)
+    if reference.name == STATUS_CONFIG_MAP and event.type == "Warning":
+        return ObjectReference(ConfigMap.kind_name, event.namespace, STATUS_CONFIG_MAP)
     if event.reason == NO_CAPACITY and kind == NodeClaim.__name__:
         # Karpenter deletes such a NodeClaim at once. Its name is its NodePool's, with a suffix.
         return ObjectReference(NodePool.kind_name, "", reference.name.rpartition("-")[0])
@@ -249,13 +249,13 @@ def _is_same_object(reference: ObjectReference, subject: Object) -> bool:
     The name is not enough, because a StatefulSet reuses pod names. The result is also True if the
     uids cannot be compared.
     """
-    uid = "" if subject.metadata.uid.startswith(UID) else subject.metadata.uid
+    uid = "" if subject.metadata.uid.startswith(UNKNOWN_UID_PREFIX) else subject.metadata.uid
     # The kubelet reports on a static pod under another uid than that of its mirror pod, and on its
     # node with the name as the uid.
     return (
         not uid
         or reference.uid in ("", uid, reference.name)
-        or MIRROR in subject.metadata.annotations
+        or MIRROR_POD_ANNOTATION in subject.metadata.annotations
     )
 
 
@@ -263,7 +263,7 @@ def predates(event: Event, item: Object, snapshot: Snapshot) -> bool:
     """Return whether an Event is older than `item`, and so is about an earlier namesake."""
     created = (item.metadata.creation_timestamp or "")[:_LENGTH_TO_SECONDS]
     # Pasted output of kubectl, which has unknown fields, gives only estimates of times.
-    return not snapshot.unknown and "" < event.seen_at[:_LENGTH_TO_SECONDS] < created
+    return not snapshot.unknown and "" < event.last_seen_at[:_LENGTH_TO_SECONDS] < created
 
 
 def _pods_with_rebuilt_conditions(snapshot: Snapshot, events: Iterable[Event]) -> Iterable[Pod]:
@@ -277,7 +277,7 @@ def _pods_with_rebuilt_conditions(snapshot: Snapshot, events: Iterable[Event]) -
         for event in events
         if event.reason == _FAILED_SCHEDULING and event.component not in KARPENTER_COMPONENTS
     ]
-    for event in sorted(failures, key=lambda event: (event.seen_at, event.name)):
+    for event in sorted(failures, key=lambda event: (event.last_seen_at, event.name)):
         key = f"{event.involved_object.namespace}/{event.involved_object.name}"
         pod = snapshot.get(Pod, key)
         if pod is None or pod.spec.node_name or pod.condition("PodScheduled") is not None:

@@ -18,16 +18,16 @@ from kschedx.model.ecosystem import node_groups
 from kschedx.model.ecosystem.karpenter import ZONE
 
 _DECIDING_LABELS: Final = (
-    node_groups.OWN_LABEL,
+    node_groups.NODE_GROUP_LABEL,
     ZONE,
     *node_groups.GROUP_LABELS,
     *node_groups.NAME_LABELS,
-    *node_groups.IN_NO_GROUP,
+    *node_groups.UNMANAGED_NODE_LABELS,
 )
 """All labels that affect the group to which a node is assigned."""
 
 
-class Members(Record):
+class GroupMembers(Record):
     """A node group and its nodes."""
 
     name: str
@@ -49,7 +49,7 @@ def group_members(
     nodes: Iterable[Node],
     statuses: Sequence[NodeGroupStatus],
     count_of: Callable[[Node], int] = lambda _: 1,
-) -> list[Members]:
+) -> list[GroupMembers]:
     """Return the node groups with their nodes. Each node belongs to at most one group.
 
     The groups come from Cluster Autoscaler's `statuses` and from the nodes' group labels.
@@ -61,7 +61,11 @@ def group_members(
     # kschedx itself marks redacted and simulated nodes with the name of their group.
     marked = _take(
         unassigned,
-        [node for node in unassigned.values() if node.labels.get(node_groups.OWN_LABEL) in names],
+        [
+            node
+            for node in unassigned.values()
+            if node.labels.get(node_groups.NODE_GROUP_LABEL) in names
+        ],
     )
     groups = list(_match_by_machine_name(unassigned, statuses))
     matched_names = {group.statuses[0].name for group in groups}
@@ -73,7 +77,7 @@ def group_members(
     # The remaining nodes with a group label form groups that the autoscaler does not list.
     for label in sorted({group_label(node) for node in unassigned.values()} - {""}):
         members = tuple(node for node in unassigned.values() if group_label(node) == label)
-        groups.append(Members(_group_name(members[0]), members))
+        groups.append(GroupMembers(_group_name(members[0]), members))
     return sorted(groups, key=lambda group: (group.name, group.zone))
 
 
@@ -91,7 +95,7 @@ def with_group_label(node: Node, status: NodeGroupStatus) -> Node:
 
     The group can then be found even if the node's name changes.
     """
-    return node.with_label(node_groups.OWN_LABEL, status.name)
+    return node.with_label(node_groups.NODE_GROUP_LABEL, status.name)
 
 
 def group_label(node: Node) -> str:
@@ -141,7 +145,7 @@ def _parse_group_name(name: str) -> tuple[dict[str, str], str]:
 
 def _match_by_machine_name(
     unassigned: dict[str, Node], statuses: Sequence[NodeGroupStatus]
-) -> Iterator[Members]:
+) -> Iterator[GroupMembers]:
     """Yield the node groups whose nodes can be recognised by the prefix of their machine names.
 
     `unassigned` holds the nodes that have no group yet. Matched nodes are removed from it.
@@ -155,7 +159,7 @@ def _match_by_machine_name(
         if index in nodes_by_group:
             parts, _ = _parse_group_name(names[index])
             nodes = _take(unassigned, nodes_by_group[index])
-            yield Members(prefix, nodes, (statuses[index],), parts.get("zone", ""))
+            yield GroupMembers(prefix, nodes, (statuses[index],), parts.get("zone", ""))
 
 
 def _group_of_machine(node: Node, groups: tuple[str, ...]) -> int | None:
@@ -184,7 +188,7 @@ def _machine_name_patterns(groups: tuple[str, ...]) -> list[tuple[int, str, str]
 
 def _match_by_label(
     unassigned: dict[str, Node], statuses: Sequence[NodeGroupStatus]
-) -> Iterator[Members]:
+) -> Iterator[GroupMembers]:
     """Yield the node groups whose nodes can be recognised by their node group label.
 
     `statuses` are the groups in Cluster Autoscaler's status. Those with the same label and zone are
@@ -203,7 +207,7 @@ def _match_by_label(
         by_label_and_zone.setdefault((label, parts.get("zone", "")), []).append(status)
     for (label, zone), group_statuses in by_label_and_zone.items():
         nodes = _take(unassigned, _nodes_with_label(unassigned, label, zone))
-        yield Members(label, nodes, tuple(group_statuses), zone)
+        yield GroupMembers(label, nodes, tuple(group_statuses), zone)
 
 
 def _nodes_with_label(unassigned: dict[str, Node], label: str, zone: str) -> list[Node]:
@@ -212,7 +216,9 @@ def _nodes_with_label(unassigned: dict[str, Node], label: str, zone: str) -> lis
     return [node for node in in_zone if group_label(node) == label]
 
 
-def _complete_group(group: Members, unassigned: dict[str, Node], marked: Sequence[Node]) -> Members:
+def _complete_group(
+    group: GroupMembers, unassigned: dict[str, Node], marked: Sequence[Node]
+) -> GroupMembers:
     """Return the node group with the nodes added that belong to it according to their labels.
 
     This finds simulated nodes, for example. The candidates are the nodes that kschedx itself has
@@ -222,7 +228,7 @@ def _complete_group(group: Members, unassigned: dict[str, Node], marked: Sequenc
     names = {status.name for status in group.statuses}
     nodes = (
         *group.nodes,
-        *(node for node in marked if node.labels[node_groups.OWN_LABEL] in names),
+        *(node for node in marked if node.labels[node_groups.NODE_GROUP_LABEL] in names),
     )
     label = group_label(nodes[0]) if nodes else ""
     if label and group.zone:
@@ -230,14 +236,14 @@ def _complete_group(group: Members, unassigned: dict[str, Node], marked: Sequenc
     return replace(group, name=_group_name(nodes[0]) if label else group.name, nodes=nodes)
 
 
-def _with_pool_name(empty: Members, groups: Sequence[Members]) -> Members:
+def _with_pool_name(empty: GroupMembers, groups: Sequence[GroupMembers]) -> GroupMembers:
     """Return a GKE group without nodes, renamed after its node pool if that is unambiguous.
 
     A pool has one group in each zone, and their names share a stem. The group `empty` has no node
     with a label that names the pool, so the name is taken from the groups in the other zones.
     """
 
-    def stem_of(group: Members) -> str | None:
+    def stem_of(group: GroupMembers) -> str | None:
         parts, _ = _parse_group_name(group.statuses[0].name)
         return parts.get("shortened")
 
@@ -265,7 +271,9 @@ def _label_for_group(name: str, parts: dict[str, str], labels: Collection[str]) 
         matching = [
             label
             for label in labels
-            if stem.endswith((f"-{label}", f"-{label[: node_groups.SHORTENED_TO].rstrip('-')}"))
+            if stem.endswith(
+                (f"-{label}", f"-{label[: node_groups.GKE_POOL_NAME_LENGTH].rstrip('-')}")
+            )
         ]
     elif parts:  # a known format that does not contain the label
         return ""
@@ -277,11 +285,11 @@ def _label_for_group(name: str, parts: dict[str, str], labels: Collection[str]) 
 
 
 def _match_by_size(
-    groups: list[Members],
+    groups: list[GroupMembers],
     unassigned: dict[str, Node],
     marked: Sequence[Node],
     count_of: Callable[[Node], int],
-) -> list[Members]:
+) -> list[GroupMembers]:
     """Assign the unlabelled worker nodes to a node group whose target size equals their number.
 
     This is done only if exactly one group should have nodes but has none so far.
@@ -289,16 +297,19 @@ def _match_by_size(
     # A marked node with a uid is a real one from a redacted snapshot. The nodes of such a snapshot
     # were assigned before the redaction.
     is_redacted = any(node.metadata.uid for node in marked)
-    without_nodes = [group for group in groups if not group.nodes and target_of(group.statuses)]
+    without_nodes = [
+        group for group in groups if not group.nodes and total_target_size(group.statuses)
+    ]
     if is_redacted or len(without_nodes) != 1:
         return groups
     candidate = without_nodes[0]
     unlabelled = [
         node
         for node in unassigned.values()
-        if node.labels.keys().isdisjoint(node_groups.IN_NO_GROUP) and not group_label(node)
+        if node.labels.keys().isdisjoint(node_groups.UNMANAGED_NODE_LABELS)
+        and not group_label(node)
     ]
-    if target_of(candidate.statuses) != sum(map(count_of, unlabelled)):
+    if total_target_size(candidate.statuses) != sum(map(count_of, unlabelled)):
         return groups
     if any(status.scale_up.status in ("InProgress", "Backoff") for status in candidate.statuses):
         return groups  # the group's own nodes may not have joined yet
@@ -306,12 +317,12 @@ def _match_by_size(
     return [with_nodes if group is candidate else group for group in groups]
 
 
-def target_of(statuses: Iterable[NodeGroupStatus]) -> int:
+def total_target_size(statuses: Iterable[NodeGroupStatus]) -> int:
     """Return the total target size of these node groups."""
     return sum(group.health.cloud_provider_target for group in statuses)
 
 
-def total_maximum(groups: Sequence[Members]) -> int | None:
+def total_maximum(groups: Sequence[GroupMembers]) -> int | None:
     """Return the maximum of nodes that the zones of a GKE pool share; None if none is evident.
 
     With such a limit, each zone's group reports as its maximum the total minus the nodes of the
@@ -327,7 +338,7 @@ def total_maximum(groups: Sequence[Members]) -> int | None:
         for status in statuses
         if status.health.max_size  # a maximum of 0 may stand for a negative one
     }
-    return None if len(room_to_grow) > 1 else target_of(statuses) + min(room_to_grow)
+    return None if len(room_to_grow) > 1 else total_target_size(statuses) + min(room_to_grow)
 
 
 def _take(unassigned: dict[str, Node], nodes: Iterable[Node]) -> tuple[Node, ...]:

@@ -24,7 +24,7 @@ class KeptOriginals:
     """
 
     def __init__(self) -> None:
-        self.by_place: dict[_ObjectKey, Original] = {}
+        self.by_key: dict[_ObjectKey, Original] = {}
         """The originals, by the type and the key of their object."""
         self._newest_idle_by_owner: dict[object, tuple[_RevisionOrder, _ObjectKey]] = {}
         """For each workload, its newest ReplicaSet without pods so far."""
@@ -41,6 +41,6 @@ class KeptOriginals:
                 previous_order, previous_place = previous
                 if previous_order > order:
                     return
-                self.by_place.pop(previous_place, None)
+                self.by_key.pop(previous_place, None)
             self._newest_idle_by_owner[owner] = order, place
-        self.by_place[place] = original if isinstance(original, dict) else bytes(original)
+        self.by_key[place] = original if isinstance(original, dict) else bytes(original)

@@ -18,7 +18,7 @@ from kschedx.base.errors import UsageError
 from kschedx.base.record import Record, cached_property
 from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.model.api import optional
-from kschedx.model.api.cluster_autoscaler import STATUS_MAP
+from kschedx.model.api.cluster_autoscaler import STATUS_CONFIG_MAP
 from kschedx.model.api.core import ConfigMap, Namespace, Service, ServiceAccount
 from kschedx.model.api.event import Event
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler, ScaleTarget
@@ -27,7 +27,7 @@ from kschedx.model.api.lease import Lease
 from kschedx.model.api.meta import Object
 from kschedx.model.api.metrics import PodMetrics
 from kschedx.model.api.node import Node
-from kschedx.model.api.optional import KUEUE_GROUP, KUEUE_MAP, VOLCANO_MAP
+from kschedx.model.api.optional import KUEUE_CONFIG_MAP, KUEUE_GROUP, VOLCANO_CONFIG_MAP
 from kschedx.model.api.other_object import OtherObject
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import LimitRange, PodDisruptionBudget, ResourceQuota
@@ -90,7 +90,7 @@ class Kind(Record, dict=True):
     """Whether the kind is read from a live cluster, and not only from files."""
     manifest_kind: str = ""
     """The `kind` in manifests if it differs from the type's name, such as "Job" for VolcanoJob."""
-    only: tuple[str, ...] = ()
+    only_names: tuple[str, ...] = ()
     """If not empty, only objects with these names are read, such as specific ConfigMaps."""
 
     @cached_property
@@ -164,14 +164,14 @@ def _kind_of_custom_resource(group: str, kind: str) -> Kind:
         TYPES[group, kind],
         (group,),
         plural,
-        owner_kind.short,
+        owner_kind.short_names,
         version=version,
         custom=True,
         listed=owner_kind.listed,
     )
 
 
-OPERATED: Final = tuple(_kind_of_custom_resource(*key) for key in TYPES)
+OPERATOR_KINDS: Final = tuple(_kind_of_custom_resource(*key) for key in TYPES)
 """The kinds of operators' custom resources, which are read through a table of their fields."""
 _kueue_kind: Final = partial(Kind, groups=(KUEUE_GROUP,), version="v1beta2", custom=True)
 KUEUE: Final = (
@@ -243,7 +243,13 @@ ALL: Final[tuple[Kind, ...]] = (
         custom=True,
         manifest_kind="Job",
     ),
-    Kind(ConfigMap, _CORE, "configmaps", ("cm",), only=(VOLCANO_MAP, STATUS_MAP, KUEUE_MAP)),
+    Kind(
+        ConfigMap,
+        _CORE,
+        "configmaps",
+        ("cm",),
+        only_names=(VOLCANO_CONFIG_MAP, STATUS_CONFIG_MAP, KUEUE_CONFIG_MAP),
+    ),
     Kind(ArgoRollout, ("argoproj.io",), "rollouts", ("ro",), version="v1alpha1", custom=True),
     Kind(optional.DEVICE_TAINT_RULE, _DEVICES, "devicetaintrules", namespaced=False),
     Kind(
@@ -293,7 +299,7 @@ ALL: Final[tuple[Kind, ...]] = (
     Kind(PodMetrics, ("metrics.k8s.io",), "pods", version="v1beta1", custom=True),
     Kind(OtherObject, ("kschedx.io",), "otherobjects", custom=True, listed=False),
     *KUEUE,
-    *OPERATED,
+    *OPERATOR_KINDS,
 )
 
 _ALWAYS_READ_GROUPS: Final = (
@@ -333,7 +339,7 @@ POD_OWNERS: Final[tuple[type[PodOwner], ...]] = (*WORKLOADS, CronJob)
 WORKLOADS_BY_NAME: Final = {kind.kind_name: kind for kind in WORKLOADS}
 ROLLED_OUT: Final = tuple(kind for kind in _IMPORTED_TYPES if issubclass(kind, Rollable))
 """The kinds that roll out a changed pod template."""
-APPLIED: Final[tuple[type[Workload], ...]] = (
+APPLIED_WORKLOADS: Final[tuple[type[Workload], ...]] = (
     *ROLLED_OUT,
     *(kind for kind in WORKLOADS if kind.runs_to_completion),
 )
@@ -341,12 +347,17 @@ APPLIED: Final[tuple[type[Workload], ...]] = (
 
 Their stored objects are compared with manifests in all fields.
 """
-WITH_ORIGINAL: Final[tuple[type[Object], ...]] = (*APPLIED, CronJob, ReplicaSet, ControllerRevision)
+KINDS_WITH_FULL_TEMPLATE: Final[tuple[type[Object], ...]] = (
+    *APPLIED_WORKLOADS,
+    CronJob,
+    ReplicaSet,
+    ControllerRevision,
+)
 """The kinds whose pod templates are also read in full, beyond the fields of scheduling.
 
 ReplicaSets and ControllerRevisions are among them, as their templates show what a rollout changes.
 """
-MERGED: Final[tuple[type[Object], ...]] = (PersistentVolumeClaim, Service)
+OTHER_APPLIED_KINDS: Final[tuple[type[Object], ...]] = (PersistentVolumeClaim, Service)
 """The kinds besides workloads for which kschedx works out who has applied which field."""
 BY_NAME: Final = {kind.name: kind for kind in ALL}
 BY_TYPE: Final = LazyDict[_Type, Kind](lambda kind: BY_NAME[kind.kind_name])
@@ -470,4 +481,4 @@ def scaled_kind(target: ScaleTarget) -> str:
 
     A kind that kschedx does not know is returned as the target spells it.
     """
-    return next((kind for kind in WORKLOADS_BY_NAME if target.names_kind(kind)), target.kind)
+    return next((kind for kind in WORKLOADS_BY_NAME if target.refers_to_kind(kind)), target.kind)

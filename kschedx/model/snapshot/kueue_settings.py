@@ -14,7 +14,7 @@ from kschedx.base.record import replace
 from kschedx.model.api.core import ConfigMap
 from kschedx.model.api.kueue import ADMISSION_GATES, KueueSettings
 from kschedx.model.api.meta import StringMap
-from kschedx.model.api.optional import KUEUE_MAP
+from kschedx.model.api.optional import KUEUE_CONFIG_MAP
 from kschedx.model.snapshot.config_maps import yaml_values
 from kschedx.model.snapshot.files.convert import WrongTypeError, convert
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -26,7 +26,7 @@ KUEUE_FILE: Final = "controller_manager_config.yaml"
 def kueue_settings(snapshot: Snapshot) -> KueueSettings | None:
     """Return Kueue's settings, or None if its ConfigMap is missing or cannot be parsed."""
     for config_map in snapshot.all(ConfigMap).values():
-        if config_map.name == KUEUE_MAP:
+        if config_map.name == KUEUE_CONFIG_MAP:
             return parse_settings(config_map.data.get(KUEUE_FILE, ""))
     return None
 

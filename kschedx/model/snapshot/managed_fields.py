@@ -130,7 +130,7 @@ def writes_in(original: Original | None) -> list[ManagerWrite]:
     return list(_writes_of_entries(_decode_original(original).metadata.managed_fields))
 
 
-def added_taint(key: str) -> str:
+def added_taint_field(key: str) -> str:
     """Return the entry in `ManagerWrite.fields` which means that a node got the taint `key`.
 
     The time of such a write is the taint's `timeAdded`.
@@ -165,7 +165,7 @@ def _writes_since_joining(node: Object, decoded: _DecodedObject) -> Iterator[Man
     """Yield the writes of a node's labels, taints or cordon since it has joined the cluster."""
     entries = (entry for entry in decoded.metadata.managed_fields if entry.manager != "kubelet")
     added_taints = (
-        ManagerWrite("", taint.time_added, (added_taint(taint.key),))
+        ManagerWrite("", taint.time_added, (added_taint_field(taint.key),))
         for taint in decoded.spec.taints
         if taint.time_added and _TIME.fullmatch(taint.time_added)
     )
@@ -202,7 +202,9 @@ def later_writes_of(node: Object) -> tuple[ManagerWrite, ...]:
     return decode_annotation(node, LATER_WRITES, tuple[ManagerWrite, ...]) or ()
 
 
-SUMMARIES: Final[Mapping[type[Object], Callable[[Object, Original | msgspec.Raw], Object]]] = {
+MANAGED_FIELDS_SUMMARIZERS: Final[
+    Mapping[type[Object], Callable[[Object, Original | msgspec.Raw], Object]]
+] = {
     Node: _with_writers,
     LimitRange: _with_last_write,
 }

@@ -51,7 +51,7 @@ def name_of_kind(api_version: str, kind: str) -> str:
     return f"{kind}.{api_version.rpartition('/')[0]}" if is_custom(api_version) else kind
 
 
-def reduced(
+def reduce_to_other_object(
     api_version: str, kind: str, value: Any, names: Sequence[str] = ()
 ) -> OtherObject | None:
     """Reduce the object `value` to its metadata, phase and conditions.
@@ -144,7 +144,7 @@ def custom_owners(item: Object, snapshot: Snapshot) -> Iterator[OtherObject]:
                 break
 
 
-def without_unrelated(snapshot: Snapshot) -> tuple[Snapshot, list[OtherObject]]:
+def without_unrelated_custom_objects(snapshot: Snapshot) -> tuple[Snapshot, list[OtherObject]]:
     """Remove the objects of custom kinds that own nothing and report nothing.
 
     Return the new snapshot and the removed objects.

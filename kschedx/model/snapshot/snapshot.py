@@ -91,7 +91,7 @@ def decode_annotation(item: Object, key: str, kind: type[V]) -> V | None:
         return None
 
 
-def decoded(original: Original | None) -> dict[str, Any] | None:
+def decode_original(original: Original | None) -> dict[str, Any] | None:
     """Return an original as plain dicts and lists; None if it is absent or unreadable."""
     try:
         return original if isinstance(original, dict | None) else json.decode(original)
@@ -146,7 +146,7 @@ class Source(Record):
         return f"{self.file}, line {self.line}" if self.line else self.file
 
 
-class Contents(Record):
+class ConfigContents(Record):
     """What is known about a Secret or a ConfigMap after a simulated change has written it.
 
     A snapshot does not have the data of such objects, but a pod does not start if one of them, or a
@@ -156,7 +156,7 @@ class Contents(Record):
     exists: bool = True
     keys: dict[str, bool] = field(default_factory=dict)
     """The keys of the data that the change has written (True) or removed (False)."""
-    others: bool | None = True
+    keeps_other_keys: bool | None = True
     """Whether the object keeps the keys that are not in `keys`; None if that is not known."""
     is_assumed: bool = False
     """Whether the object is assumed to have all keys that pods need, as if an operator made it."""
@@ -170,7 +170,7 @@ class Contents(Record):
         """Whether the change may have deleted the object, or removed one of its keys."""
         if self.is_new:
             return False
-        return not (self.exists and self.others and all(self.keys.values()))
+        return not (self.exists and self.keeps_other_keys and all(self.keys.values()))
 
 
 class Snapshot(Record):
@@ -245,7 +245,7 @@ class Snapshot(Record):
     """
     may_gain_objects: frozenset[str] = frozenset()
     """The namespaces in which a change starts a Job or an operator, which may create Secrets."""
-    rewritten: Mapping[tuple[str, str, str], Contents] = field(default_factory=dict)
+    rewritten: Mapping[tuple[str, str, str], ConfigContents] = field(default_factory=dict)
     """The Secrets and ConfigMaps that a simulated change writes, by kind, namespace and name.
 
     An empty name stands for all other objects of the kind in that namespace.
@@ -325,7 +325,7 @@ class Snapshot(Record):
 
     def original(self, item: Object) -> dict[str, Any] | None:
         """Return the object with all its fields as plain values; None if they are not known."""
-        return decoded(self.original_as_read(item))
+        return decode_original(self.original_as_read(item))
 
     def original_as_read(self, item: Object) -> Original | None:
         """Return the object's original without decoding it, for a caller that needs only a part."""
@@ -335,7 +335,7 @@ class Snapshot(Record):
         """Return an object of a kind that kschedx has no type for; None if the input lacks it."""
         # The object may be stored without a namespace, as a custom kind may be cluster-scoped.
         without_namespace = self.unread_objects.get((kind, "", name))
-        return decoded(self.unread_objects.get((kind, namespace, name), without_namespace))
+        return decode_original(self.unread_objects.get((kind, namespace, name), without_namespace))
 
     def has_listed(self, kind: str, namespace: str) -> bool:
         """Return whether `unread_objects` can be taken to have all of a kind in a namespace.
@@ -364,7 +364,7 @@ class Snapshot(Record):
         is_complete = self.complete and kind.kind_name not in self.not_asked
         return is_complete or (bool(namespaces) if namespace is None else namespace in namespaces)
 
-    def contents_of(self, kind: str, namespace: str, name: str) -> Contents | None:
+    def contents_of(self, kind: str, namespace: str, name: str) -> ConfigContents | None:
         """Return what a simulated change has made of a Secret or ConfigMap; None if untouched."""
         for_whole_namespace = self.rewritten.get((kind, namespace, ""))
         return self.rewritten.get((kind, namespace, name), for_whole_namespace)

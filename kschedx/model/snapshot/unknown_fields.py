@@ -69,7 +69,7 @@ NO_NAME: Final = "(name not shown)"
 """The placeholder for the name of a container, or of an object other than a pod."""
 SOME_NODE: Final = "its node"
 """The placeholder for the name of the node that a pod is bound to."""
-UID: Final = "unknown:"
+UNKNOWN_UID_PREFIX: Final = "unknown:"
 """The prefix of the placeholder for a uid. It shows that the object exists in a real cluster."""
 
 

@@ -15,25 +15,25 @@ import msgspec
 from kschedx.base.errors import KschedxError
 from kschedx.base.words import (
     as_sentence,
-    end_sentence,
+    as_sentence_unless_ended,
     format_count,
     printable,
-    visible_json,
+    printable_json,
 )
 from kschedx.diagnosis.rows.row import Row
 from kschedx.model.cluster.statements import StatementKind
-from kschedx.output.render.json import document
-from kschedx.output.render.statements.check import of_check
-from kschedx.output.render.statements.pod_groups import of_group, of_queue
-from kschedx.output.render.statements.preempt import of_preemption
+from kschedx.output.render.json import report_to_dict
+from kschedx.output.render.statements.check import check_statements
+from kschedx.output.render.statements.pod_groups import group_statements, queue_statements
+from kschedx.output.render.statements.preempt import preemption_statements
 from kschedx.output.render.statements.simulations import (
-    of_drain,
-    of_rollout,
-    of_rollouts,
-    of_what_if,
+    drain_statements,
+    rollout_list_statements,
+    rollout_statements,
+    what_if_statements,
 )
-from kschedx.output.render.statements.statement import BriefStatement, without_repetitions
-from kschedx.output.render.statements.why import of_why
+from kschedx.output.render.statements.statement import BriefStatement, drop_needless_fallbacks
+from kschedx.output.render.statements.why import why_statements
 from kschedx.output.reports.check import CheckReport
 from kschedx.output.reports.drain import DrainReport
 from kschedx.output.reports.pod_groups import PodGroupReport, QueueReport
@@ -103,7 +103,7 @@ def render_brief(report: BriefReport, cluster: str = "", what_if: str = "") -> s
 
     remaining_length = MAX_ANSWER_LENGTH - len(_encode(answer))
     omitted_count = 0
-    for statement in without_repetitions(_statements(report)):
+    for statement in drop_needless_fallbacks(_statements(report)):
         value = _statement_to_json(statement)
         remaining_length -= len(_encode(value)) + 1  # 1 for the comma
         # Once a statement does not fit, the less important ones after it are omitted too.
@@ -121,7 +121,7 @@ def render_proof(report: BriefReport, pointer: str) -> str:
 
     Raises KschedxError if the report has no such part.
     """
-    value: Any = document(printable_report(report))
+    value: Any = report_to_dict(printable_report(report))
     # A pointer that is empty or has only slashes selects the whole report.
     path = pointer.removeprefix("/").split("/") if pointer.strip("/") else []
     for name in path:
@@ -144,7 +144,7 @@ def render_proof(report: BriefReport, pointer: str) -> str:
 
 
 def _encode(value: object) -> str:
-    return visible_json(msgspec.json.encode(value).decode())
+    return printable_json(msgspec.json.encode(value).decode())
 
 
 def _truncate(text: str) -> str:
@@ -155,7 +155,9 @@ def _statement_text(statement: BriefStatement) -> str:
     """Return the statement's text as a full sentence. A labelled row keeps its text as it is."""
     if statement.label is not None:
         return statement.text
-    return end_sentence(_SENTENCE_TEMPLATES.get(statement.code, "{}").format(statement.text))
+    return as_sentence_unless_ended(
+        _SENTENCE_TEMPLATES.get(statement.code, "{}").format(statement.text)
+    )
 
 
 def _statement_to_json(statement: BriefStatement) -> dict[str, Any]:
@@ -207,12 +209,12 @@ def _statements(report: BriefReport) -> Iterator[BriefStatement]:
     raise NotImplementedError(type(report).__name__)
 
 
-_statements.register(WhyReport, of_why)
-_statements.register(PodGroupReport, of_group)
-_statements.register(QueueReport, of_queue)
-_statements.register(PreemptReport, of_preemption)
-_statements.register(RolloutList, of_rollouts)
-_statements.register(RolloutReport, of_rollout)
-_statements.register(DrainReport, of_drain)
-_statements.register(CheckReport, of_check)
-_statements.register(WhatIfReport, of_what_if)
+_statements.register(WhyReport, why_statements)
+_statements.register(PodGroupReport, group_statements)
+_statements.register(QueueReport, queue_statements)
+_statements.register(PreemptReport, preemption_statements)
+_statements.register(RolloutList, rollout_list_statements)
+_statements.register(RolloutReport, rollout_statements)
+_statements.register(DrainReport, drain_statements)
+_statements.register(CheckReport, check_statements)
+_statements.register(WhatIfReport, what_if_statements)

@@ -27,7 +27,7 @@ def render_github(report: CheckReport) -> str:
 def _lines(report: CheckReport) -> Iterator[str]:
     for finding in report.findings:
         yield _command(finding)
-    for text in (report.message, *report.left_out, *report.notes):
+    for text in (report.message, *report.omission_notes, *report.notes):
         yield " ".join(text.split())  # each text becomes a single log line
 
 

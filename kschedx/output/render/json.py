@@ -14,7 +14,7 @@ import msgspec
 
 from kschedx.base.published import HIDDEN, NAMED, SHORTENED, published
 from kschedx.base.record import Record
-from kschedx.base.words import visible_json
+from kschedx.base.words import printable_json
 
 API_VERSION: Final = "kschedx.io/v1"
 MAX_NODE_NAMES: Final = 20
@@ -24,11 +24,13 @@ _JSON_SCALAR_TYPES: Final = frozenset({str, int, float, bool, type(None)})
 
 def render_json(report: object) -> str:
     """Render a report as one indented JSON object with a final newline."""
-    text = msgspec.json.format(msgspec.json.encode(document(report)), indent=2).decode() + "\n"
-    return visible_json(text)
+    text = (
+        msgspec.json.format(msgspec.json.encode(report_to_dict(report)), indent=2).decode() + "\n"
+    )
+    return printable_json(text)
 
 
-def document(report: object) -> dict[str, Any]:
+def report_to_dict(report: object) -> dict[str, Any]:
     """Convert a report into plain JSON values. `kind` is the name of the report's class."""
     return {"apiVersion": API_VERSION, "kind": type(report).__name__, **_convert(report)}
 
@@ -45,7 +47,7 @@ class PublishedField(NamedTuple):
 
 
 @cache
-def members(kind: type[Record]) -> tuple[PublishedField, ...]:
+def published_fields(kind: type[Record]) -> tuple[PublishedField, ...]:
     """Return the fields and properties of a record class that appear in the JSON output.
 
     Fields come before properties. Members of base classes come before those of subclasses.
@@ -107,7 +109,7 @@ def _convert(value: Any) -> Any:
 
 def _convert_record(record: Any) -> dict[str, Any]:
     published_values: dict[str, Any] = {}
-    for name, key, marker in members(record.__class__):
+    for name, key, marker in published_fields(record.__class__):
         value = getattr(record, name)
         if marker == SHORTENED:
             published_values[count_key(key)] = len(value)

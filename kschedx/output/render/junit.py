@@ -30,7 +30,7 @@ def render_junit(report: CheckReport) -> str:
     cases = [
         _test_case(report, name, places[name], findings) for name, findings in by_object.items()
     ]
-    failures = str(len(report.failing))
+    failures = str(len(report.failing_findings))
     counts = {"tests": str(len(cases)), "failures": failures, "errors": "0"}
     suites = ElementTree.Element("testsuites", {"name": "kschedx check", **counts})
     suite = ElementTree.SubElement(suites, "testsuite", {"name": "kschedx", **counts})

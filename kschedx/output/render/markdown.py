@@ -12,7 +12,7 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.diagnosis.rows.effects import HEADINGS, EffectTable
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.output.reports.cards.card import WhatToDo
-from kschedx.output.reports.cards.check import by_kind, problem_card, summary_of
+from kschedx.output.reports.cards.check import group_similar_notes, problem_card, summarize_notes
 from kschedx.output.reports.check import CheckReport, Problem
 
 _MARKDOWN_CHARACTER: Final = lazy_compile(r"([\\`*_{}\[\]#!|~])")
@@ -32,12 +32,12 @@ def render_markdown(report: CheckReport, source: str = "") -> str:
     `source` names the input that the cluster was read from, such as "context prod".
     """
     verdict = "failed" if report.failed else "passed"
-    groups = list(by_kind(report.problems))
+    groups = list(group_similar_notes(report.problems))
     cards = list(_cards_within_limit(groups))
     closing_lines = []
     if len(groups) > len(cards):
         closing_lines.append(f"and {len(groups) - len(cards)} more")
-    closing_lines += [*report.left_out, *report.notes]
+    closing_lines += [*report.omission_notes, *report.notes]
     if source:
         closing_lines.append(f"Read from {source}.")
     blocks = (
@@ -58,7 +58,7 @@ def _cards_within_limit(groups: Sequence[Sequence[Problem]]) -> Iterator[str]:
     for index, group in enumerate(groups[:MAX_PROBLEMS]):
         first = group[0]
         if len(group) > 1:
-            card = f"`{first.severity}[{first.rule}]` {_escape(summary_of(group))}"
+            card = f"`{first.severity}[{first.rule}]` {_escape(summarize_notes(group))}"
         else:
             card = "\n\n".join(filter(None, _card_blocks(first, is_open=index < _MAX_OPEN_CARDS)))
         length += len(card)
@@ -126,7 +126,7 @@ def _table_line(cells: Iterable[str]) -> str:
 def _fix_blocks(to_do: WhatToDo) -> Iterator[str]:
     """Yield a heading and the numbered list of fixes; nothing if there is no fix to show."""
     lines = []
-    for index, (number, fix) in enumerate(to_do.shown(details=False)):
+    for index, (number, fix) in enumerate(to_do.shown_fixes(details=False)):
         prefix = f"{number}. "
         lines.append(prefix + _escape(fix.action_after_others if index else fix.action))
         rows = _row_bullets(row for row in fix.rows if not row.is_detail)

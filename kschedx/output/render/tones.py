@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from kschedx.output.reports.check import CheckReport
 
 
-ROLLOUTS: Final = {
+BY_ROLLOUT_OUTCOME: Final = {
     RolloutOutcome.DEADLOCK: "wrong",
     RolloutOutcome.AT_RISK: "waits",
     RolloutOutcome.NOT_CHECKED: "waits",
@@ -24,11 +24,11 @@ ROLLOUTS: Final = {
     RolloutOutcome.COMPLETES: "right",
 }
 """The tone in which each outcome of a simulated rollout is shown."""
-SEVERITIES: Final = {Severity.ERROR: "wrong", Severity.WARNING: "waits", Severity.NOTE: "quiet"}
+BY_SEVERITY: Final = {Severity.ERROR: "wrong", Severity.WARNING: "waits", Severity.NOTE: "quiet"}
 """The tone in which each severity of a finding of `kschedx check` is shown."""
 
 
-def of_check(report: CheckReport) -> str:
+def check_headline_tone(report: CheckReport) -> str:
     """Return the tone of the headline of `kschedx check`.
 
     A check that passes, but with a verdict other than OK, is neutral.

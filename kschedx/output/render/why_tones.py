@@ -10,7 +10,7 @@ from typing import Final
 
 from kschedx.diagnosis.explain.rejections.node_report import RuleResult
 
-RULES: Final = {
+BY_RULE_RESULT: Final = {
     RuleResult.PASSES: "right",
     RuleResult.REJECTS: "wrong",
     RuleResult.NOT_CHECKED: "waits",

@@ -18,7 +18,7 @@ from kschedx.diagnosis.rows.row import Label
 from kschedx.model.api.json_patch import Operation
 from kschedx.model.cluster.printed_commands import compact_json
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
-from kschedx.output.render.json import document
+from kschedx.output.render.json import report_to_dict
 
 _UNLIMITED_WIDTH: Final = 1_000_000
 _DEFAULTED_PATHS: Final = (
@@ -32,7 +32,7 @@ _DEFAULTED_PATHS: Final = (
 
 def render_yaml(report: object) -> str:
     """Render a report as one YAML document, without wrapping long lines."""
-    return _to_yaml(document(report))
+    return _to_yaml(report_to_dict(report))
 
 
 def render_kustomization(fix: Fix) -> str:

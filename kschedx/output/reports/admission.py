@@ -8,7 +8,7 @@ and `@published` properties appear in JSON, except for the `Hidden` fields.
 from kschedx.advice.fix import Fixes
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record
-from kschedx.base.words import begin_sentence, end_sentence
+from kschedx.base.words import as_sentence_keeping_names, as_sentence_unless_ended
 from kschedx.diagnosis.rows.row import Label
 from kschedx.model.cluster.ownership import Owner
 from kschedx.output.reports.explanation import ReportedDiagnosis
@@ -81,16 +81,20 @@ class AdmissionExplanation(Record):
         state = self.diagnosis.state
         reason = self.diagnosis.reason
         separator = " " if self.reason_continues_state else ": "
-        return begin_sentence(f"{self.subject or self.workloads[0]} {state}{separator}{reason}")
+        return as_sentence_keeping_names(
+            f"{self.subject or self.workloads[0]} {state}{separator}{reason}"
+        )
 
     @published
     def caveats(self) -> tuple[str, ...]:
         """Sentences on what was not checked: the Unsure rows of the diagnosis."""
         rows = self.diagnosis.rows
-        return tuple(end_sentence(row.text) for row in rows if row.label is Label.UNSURE)
+        return tuple(
+            as_sentence_unless_ended(row.text) for row in rows if row.label is Label.UNSURE
+        )
 
     @property
-    def details(self) -> tuple[tuple[str, str], ...]:
+    def detail_paragraphs(self) -> tuple[tuple[str, str], ...]:
         """The (heading, text) pairs that --details adds: Kueue's objects and its own message."""
         paragraphs = (
             ("Workload", self.workload),

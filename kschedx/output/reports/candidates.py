@@ -85,7 +85,7 @@ class Shortlist(Record):
     """The nodes that may be nominated, depending on where the scheduler starts its search."""
 
 
-def may_nominate(
+def possible_nominations(
     potential: Sequence[str], ranked: Sequence[RankedCandidate], size: int
 ) -> tuple[str, ...]:
     """Return the nodes that the scheduler may nominate, depending on where its search starts.

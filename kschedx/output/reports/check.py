@@ -16,29 +16,29 @@ from kschedx.advice.fix import Fix, RejectedFix
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
 from kschedx.base.words import capitalized, format_count, inflect, join_all, join_names
-from kschedx.changes.deploy.manifests.plan import deletions
+from kschedx.changes.deploy.manifests.plan import describe_deletions
 from kschedx.changes.detection.new_pods.additions import AssumedAddition
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.assumption import Assumption
 from kschedx.changes.verdicts.risk import Doubt, RiskCode, Verdict
 from kschedx.diagnosis.rows.row import Row
-from kschedx.findings.accept import not_accepted
+from kschedx.findings.accept import without_accepted
 from kschedx.findings.fail_on import FailOn, Strictness
 from kschedx.findings.findings import (
     Checked,
     CheckOutcome,
     Finding,
-    InWords,
+    FindingTextMixin,
     Severity,
-    position,
+    format_position,
 )
-from kschedx.findings.rules import NOT_CHECKED, RULE
+from kschedx.findings.rules import NOT_CHECKED, RULE_BY_CODE
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.files.field_path import ManifestField
 from kschedx.model.snapshot.files.repository_parts import PartState, RepositoryPart
 from kschedx.model.snapshot.snapshot import Source
 from kschedx.output.reports.report import Report
-from kschedx.replay.simulate.effect import Effect, worst_of_each
+from kschedx.replay.simulate.effect import Effect, worst_per_workload
 
 _SENTENCE_IF_UNCERTAIN: Final = {
     Verdict.REFUSED: "the change may be refused.",
@@ -77,10 +77,10 @@ class Affected(Record):
     @property
     def position(self) -> str:
         """The position of the field or else the object, such as "web.yaml:12:1"; may be empty."""
-        return position(self.place if self.field is None else self.field.place)
+        return format_position(self.place if self.field is None else self.field.place)
 
 
-class Problem(Record, InWords):
+class Problem(Record, FindingTextMixin):
     """A problem with one cause, and all objects that it affects."""
 
     rule: str
@@ -108,7 +108,7 @@ class Problem(Record, InWords):
         return self.objects[0].field if len(self.objects) == 1 else None
 
     @property
-    def named(self) -> str:
+    def objects_text(self) -> str:
         """The name of the only affected object, or a count such as "3 objects"."""
         is_single = len(self.objects) == 1
         return (
@@ -131,7 +131,7 @@ class Problem(Record, InWords):
             if all(row in other.rows for other in others):
                 shared_rows.append(row)
         if others:
-            headline = f"{len(findings)} objects {RULE[first.rule].of_several}"
+            headline = f"{len(findings)} objects {RULE_BY_CODE[first.rule].plural_predicate}"
             all_agree = all(
                 (other.label, other.rows) == (first.label, first.rows) for other in others
             )
@@ -165,7 +165,9 @@ class Problem(Record, InWords):
             fixes=first_with_fixes.fixes,
             rejected_fixes=first_with_fixes.rejected_fixes,
             objects=objects,
-            effects=worst_of_each(effect for finding in findings for effect in finding.effects),
+            effects=worst_per_workload(
+                effect for finding in findings for effect in finding.effects
+            ),
             assessment=Assessment.across([finding.assessment for finding in findings]),
         )
 
@@ -304,7 +306,7 @@ class CheckReport(Report, kw_only=True):
     @published
     def effects(self) -> tuple[Effect, ...]:
         """The worst effect on each workload in any of the findings."""
-        return worst_of_each(effect for finding in self.findings for effect in finding.effects)
+        return worst_per_workload(effect for finding in self.findings for effect in finding.effects)
 
     @published
     def problems(self) -> tuple[Problem, ...]:
@@ -320,7 +322,7 @@ class CheckReport(Report, kw_only=True):
     @published
     def failed(self) -> bool:
         """Whether the check fails."""
-        return bool(self.failing or self._failing_doubts.doubts)
+        return bool(self.failing_findings or self._failing_doubts.doubts)
 
     @published
     def assessment(self) -> Assessment:
@@ -341,18 +343,18 @@ class CheckReport(Report, kw_only=True):
         """
         reported = {finding.object for finding in self.findings if finding.leaves_unchecked}
         hidden = (name for name in self.not_checked if self.fail_on_risk and name not in reported)
-        return not_accepted(_doubts_about(hidden), self.strictness.accepted)
+        return without_accepted(_doubts_about(hidden), self.strictness.accepted)
 
     @property
-    def remarks(self) -> Iterator[str]:
+    def accept_remarks(self) -> Iterator[str]:
         """Lines on what --accept has let pass, and on the --accept that would pass the check.
 
         --accept is not suggested if an error fails the check, because an error should be corrected.
         """
-        assessments = [finding.assessment for finding in self.failing]
+        assessments = [finding.assessment for finding in self.failing_findings]
         failing = Assessment.across([*assessments, self._failing_doubts])
-        has_error = any(finding.severity is Severity.ERROR for finding in self.failing)
-        first_fixes = (finding.fixes[0] for finding in self.failing if finding.fixes)
+        has_error = any(finding.severity is Severity.ERROR for finding in self.failing_findings)
+        first_fixes = (finding.fixes[0] for finding in self.failing_findings if finding.fixes)
         return self.strictness.remarks(self.assessment, None if has_error else failing, first_fixes)
 
     @published
@@ -456,9 +458,9 @@ class CheckReport(Report, kw_only=True):
         return len(with_finding) + len(without_finding)
 
     @property
-    def deletions(self) -> tuple[str, ...]:
+    def deletion_notes(self) -> tuple[str, ...]:
         """A note that names the objects which the change deletes; empty if there are none."""
-        return deletions(self.deleted)
+        return describe_deletions(self.deleted)
 
     @property
     def minor_notes(self) -> tuple[str, ...]:
@@ -468,10 +470,10 @@ class CheckReport(Report, kw_only=True):
         every deleted object.
         """
         removed = {risk.workload for risk in self.assessment.risks if risk.code is RiskCode.REMOVED}
-        return *self.skipped, *(self.deletions if removed.issuperset(self.deleted) else ())
+        return *self.skipped, *(self.deletion_notes if removed.issuperset(self.deleted) else ())
 
     @property
-    def failing(self) -> tuple[Finding, ...]:
+    def failing_findings(self) -> tuple[Finding, ...]:
         """The findings that make the check fail."""
         return tuple(filter(self.fails, self.findings))
 
@@ -485,7 +487,7 @@ class CheckReport(Report, kw_only=True):
         )
 
     @property
-    def left_out(self) -> tuple[str, ...]:
+    def omission_notes(self) -> tuple[str, ...]:
         """Clauses on how many findings are not reported, and on searches that stopped early."""
         count_by_reason = {
             "no worse than in the base manifests": self.in_base,

@@ -16,9 +16,9 @@ from typing import TYPE_CHECKING
 from kschedx.advice.fix import Fixes
 from kschedx.base.published import Facts, Hidden, NodeNames, published
 from kschedx.base.record import Record, field, replace
-from kschedx.base.words import as_sentence, end_sentence, join_few_names
+from kschedx.base.words import as_sentence, as_sentence_unless_ended, join_few_names
 from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
-from kschedx.diagnosis.explain.forecasts.if_pods_leave import NOTHING, PreemptionSummary, WhatIf
+from kschedx.diagnosis.explain.forecasts.if_pods_leave import NO_WHAT_IF, PreemptionSummary, WhatIf
 from kschedx.diagnosis.explain.forecasts.outlook import old_pods_outlook
 from kschedx.diagnosis.explain.history.change import RecentChange
 from kschedx.diagnosis.explain.leads.lead import Lead
@@ -119,7 +119,7 @@ class ReportedDiagnosis(Record):
             outlook=(*outlook_texts, *old_pods_outlook(evidence)),
             facts={name: getattr(diagnosis, name) for name in diagnosis.__struct_fields__},
             leads=tuple(lead.without_facts() for lead in investigation.leads),
-            clauses=investigation.clauses,
+            clauses=investigation.headline_clauses,
             shared_cause=investigation.shared_cause,
             changes=investigation.culprit.changes if investigation.culprit else (),
             down=down,
@@ -140,7 +140,7 @@ class ExplainedWorkload(WorkloadState, kw_only=True):
         return self.diagnosis.changes
 
 
-class RoomLack(Record):
+class RoomShortage(Record):
     """The situation of a pod that lacks room on its nodes.
 
     An overview lists such pods together only if these values are equal, so that one fix helps them
@@ -179,7 +179,7 @@ class Explanation(Record):
     """The pools that the pod is meant for, the likeliest first; empty if it has a node."""
     usable: Hidden[tuple[str, ...]] = ()
     """The nodes that permanent rules, such as a node selector, allow; or else the closest ones."""
-    lacking_room: Hidden[RoomLack | None] = None
+    lacking_room: Hidden[RoomShortage | None] = None
     """Where the pod lacks room; None unless more nodes are the usual remedy for its cause."""
     funnel: tuple[FunnelRow, ...] = ()
     """The nodes that reject the pod, each listed once under its main cause.
@@ -232,7 +232,7 @@ class Explanation(Record):
     """The result if the scheduler tried a pod that it skips, such as a gated one; else null."""
     also_blocked: AlsoBlocked | None = None
     """The expected result once the causes in `rejection` are fixed; null if there are none."""
-    what_if: WhatIf = NOTHING
+    what_if: WhatIf = NO_WHAT_IF
     """The results of trying the pod again without certain pods, such as terminating ones."""
     scale_up: ScaleUpReport | None = None
     """The expected reaction of the autoscaler; null if there is none, or no new node is needed."""
@@ -280,7 +280,7 @@ class Explanation(Record):
     @published
     def summary(self) -> str:
         """One paragraph on how the cause keeps the pod from running."""
-        return " ".join(map(end_sentence, self.diagnosis.story))
+        return " ".join(map(as_sentence_unless_ended, self.diagnosis.story))
 
     @published
     def waiting(self) -> str:
@@ -290,17 +290,17 @@ class Explanation(Record):
     @published
     def caveats(self) -> tuple[str, ...]:
         """Warnings that the real scheduler disagrees, or that something could not be checked."""
-        return tuple(as_sentence(row.text) for row in self.doubts())
+        return tuple(as_sentence(row.text) for row in self.doubt_rows())
 
-    def doubts(self) -> Iterator[Row]:
+    def doubt_rows(self) -> Iterator[Row]:
         """Yield a row with the label Unsure for each reason why the replay may be wrong."""
-        yield from self.ignored_fields()
+        yield from self.ignored_field_rows()
         # If the pod fits a node in the replay, the diagnosis itself reports the difference.
-        if self.differs and not self.winners:
+        if self.differs_from_scheduler and not self.winners:
             yield Row(Label.UNSURE, "the scheduler's last message differs from this replay")
-        yield from self.ignored_rules()
+        yield from self.ignored_rule_rows()
 
-    def ignored_rules(self) -> Iterator[Row]:
+    def ignored_rule_rows(self) -> Iterator[Row]:
         """Yield a row if plugins or features that are not replayed affect the pod."""
         # Scoring only chooses among the nodes that fit, so it cannot matter if none does.
         ignored = [name for name in self.not_modelled if self.winners or name != UNKNOWN_SCORING]
@@ -310,7 +310,7 @@ class Explanation(Record):
             text = f"this answer ignores {join_few_names(ignored)}"
             yield Row(Label.UNSURE, text, is_detail=not may_matter)
 
-    def ignored_fields(self) -> Iterator[Row]:
+    def ignored_field_rows(self) -> Iterator[Row]:
         """Yield a row if the pod has fields that the replayed scheduler does not know."""
         return (
             Row(Label.UNSURE, remark.message)
@@ -319,7 +319,7 @@ class Explanation(Record):
         )
 
     @property
-    def differs(self) -> bool:
+    def differs_from_scheduler(self) -> bool:
         """Whether the cluster's scheduler has given other reasons for `pod` than the replay."""
         agreement = self.agreement
         return bool(
@@ -348,14 +348,14 @@ class Explanation(Record):
         """Whether scheduling was simulated. False if the nodes could not be read."""
         return self.node_count > 0 or self.situation is Situation.NO_NODES
 
-    def place(self) -> Iterator[TopicParagraph]:
+    def placement_paragraphs(self) -> Iterator[TopicParagraph]:
         """Yield paragraphs about the pod's assigned or nominated node."""
         if self.placement is not None:
             yield from self.placement.paragraphs(ended=self.situation is Situation.FINISHED)
         if self.nomination is not None:
             yield from self.nomination.paragraphs()
 
-    def details(self) -> Iterator[TopicParagraph]:
+    def detail_paragraphs(self) -> Iterator[TopicParagraph]:
         """Yield paragraphs with further details, such as remarks and the scheduler's message."""
         for shortfall in self.shortfalls:
             yield Topic.ROOM, shortfall

@@ -25,7 +25,7 @@ from kschedx.diagnosis.explain.rejections.blockers import (
     causes_of,
     is_cordon,
     node_results,
-    traces_of_all,
+    traces_of_all_nodes,
 )
 from kschedx.diagnosis.explain.rejections.funnel import FunnelStage
 from kschedx.diagnosis.explain.rejections.funnel_rows import (
@@ -47,7 +47,7 @@ if TYPE_CHECKING:
 from kschedx.output.reports.explanation import (
     Explanation,
     ReportedDiagnosis,
-    RoomLack,
+    RoomShortage,
     workload_if_down,
 )
 
@@ -92,7 +92,7 @@ def _with_higher_priority(explanation: Explanation, investigation: Investigation
 
     Finding that priority takes further replays, so only a pod that is explained in full gets it.
     """
-    if not investigation.asks_for_priority:
+    if not investigation.should_suggest_priority:
         return explanation
     evidence = investigation.evidence
     row = priority_row(investigation.helpful_priority, evidence, investigation.displacement)
@@ -192,7 +192,7 @@ def complete_outline(
     )
     if not evidence.replayed or situation in NO_LONGER_TRIED:
         return outline
-    traces = traces_of_all(*filter_results(evidence))
+    traces = traces_of_all_nodes(*filter_results(evidence))
     node_and_resource = diagnosis.short_resource(evidence)
     # Only a pod that exists in an unchanged cluster is retried by the real scheduler.
     is_real_pod = pod.metadata.uid and not cluster.snapshot.has_what_if_changes
@@ -217,12 +217,12 @@ def complete_outline(
     )
 
 
-def _room_lack(evidence: Evidence) -> RoomLack | None:
+def _room_lack(evidence: Evidence) -> RoomShortage | None:
     """Describe where the pod lacks room; None if capacity is not among its main causes."""
-    rejection_groups = evidence.left  # the groups of nodes that the diagnosis is about
+    rejection_groups = evidence.remaining_groups  # the groups of nodes that the diagnosis is about
     if not any(group.stage is FunnelStage.CAPACITY for group in rejection_groups):
         return None
-    return RoomLack(
+    return RoomShortage(
         nodes=evidence.funnel.unavailable.union(evidence.funnel.remaining_nodes),
         preempts=evidence.situation is Situation.PREEMPTION_WILL_HELP,
         gets_new_node=evidence.gets_new_node,

@@ -14,7 +14,7 @@ from kschedx.advice.edits.added_nodes import AddedNodes
 from kschedx.advice.fix import Fix
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
-from kschedx.base.words import end_sentence
+from kschedx.base.words import as_sentence_unless_ended
 from kschedx.diagnosis.explain.diagnoses.kubelet.not_pending import RejectedByKubelet
 from kschedx.diagnosis.explain.reported.placement import RejectedPods
 from kschedx.diagnosis.rows.row import Row
@@ -110,12 +110,12 @@ class OverviewRow(Record):
     """The workloads that lack pods or are stuck, if the row is about those and not about pods."""
 
     @property
-    def faulty(self) -> ExplainedWorkload | None:
+    def first_faulty(self) -> ExplainedWorkload | None:
         """The first of `all_faulty`; None if there is none."""
         return next(iter(self.all_faulty), None)
 
     @classmethod
-    def joined(cls, rows: Sequence[Self]) -> Self:
+    def merged(cls, rows: Sequence[Self]) -> Self:
         """Merge rows into one: a copy of the first row, with the pods and the workloads of all."""
         first = rows[0]
         explanations = tuple(explanation for row in rows for explanation in row.explanations)
@@ -133,7 +133,7 @@ class OverviewRow(Record):
             shortest_wait=min(shortest_waits, default=None),
             down=tuple(dict.fromkeys(name for row in rows for name in row.down)),
             explanations=explanations,
-            all_faulty=all_faulty if first.faulty else (),
+            all_faulty=all_faulty if first.first_faulty else (),
         )
 
     @property
@@ -158,7 +158,7 @@ class OverviewRow(Record):
         """Sentences on what gives all of these pods a node; empty if nothing is known to."""
         if self.forecast is None:
             return self.fix_for_all.text if self.fix_for_all else ""
-        evictions = (end_sentence(row.statement.text) for row in self.forecast.rows)
+        evictions = (as_sentence_unless_ended(row.statement.text) for row in self.forecast.rows)
         return " ".join((*self.forecast.outlook, *evictions))
 
     @published
@@ -187,7 +187,7 @@ def overview_rows(
     rows_by_cause: dict[Hashable, list[OverviewRow]] = {}
     for row in unmerged_rows:
         rows_by_cause.setdefault((row.code, row.state, row.cause), []).append(row)
-    return tuple(map(OverviewRow.joined, rows_by_cause.values()))
+    return tuple(map(OverviewRow.merged, rows_by_cause.values()))
 
 
 def _row_for_pending_pods(explanation: Explanation) -> OverviewRow:

@@ -13,18 +13,18 @@ from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.fix import Fix, Fixes, fix_by_number
 from kschedx.base.published import Hidden, NodeNames, published
 from kschedx.base.words import (
-    begin_sentence,
-    best_names,
+    as_sentence_keeping_names,
     format_count,
     format_range,
     inflect,
+    join_best_node_names,
     join_few_names,
     join_names,
 )
 from kschedx.diagnosis.explain.history.change import RecentChange
 from kschedx.diagnosis.explain.reported.placement import Nomination
 from kschedx.diagnosis.explain.topic import Topic, TopicParagraph
-from kschedx.diagnosis.rows.outcomes import scheduled_pods
+from kschedx.diagnosis.rows.outcomes import describe_scheduled_pods
 from kschedx.diagnosis.rows.row import Row, in_label_order
 from kschedx.model.cluster.names import relative_name
 from kschedx.model.cluster.references import ObjectName
@@ -34,14 +34,20 @@ from kschedx.output.reports.rejected_nodes import (
     RejectedNodes,
     rejected_node_paragraphs,
 )
-from kschedx.output.reports.report import PodReport, not_replayed
+from kschedx.output.reports.report import PodReport, not_replayed_clause
 from kschedx.output.reports.victims import EvictedPod, HigherPriority, RecordedVictim
 from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.outcome import Outcome
 
-COMPARISON: Final = "Compared from left to right; the first difference decides"
+COMPARISON_HEADING: Final = "Compared from left to right; the first difference decides"
 """The heading of the table that compares the candidate nodes."""
-CRITERIA: Final = ("PDB violations", "top priority", "sum, each + 2^31", "pods", "latest start")
+CRITERIA_HEADERS: Final = (
+    "PDB violations",
+    "top priority",
+    "sum, each + 2^31",
+    "pods",
+    "latest start",
+)
 """The column headers for the criteria by which the scheduler picks a node, in its order."""
 
 
@@ -180,10 +186,10 @@ class PreemptReport(PodReport, kw_only=True):
         """
         if self.higher_priority is not None:
             return self.higher_priority.outcome
-        return self.outcome if self._gets_node or self.under_way else None
+        return self.outcome if self._gets_node or self.nomination_under_way else None
 
     @property
-    def under_way(self) -> Nomination | None:
+    def nomination_under_way(self) -> Nomination | None:
         """The pod's nomination, if it waits for the pods that it has preempted to stop."""
         return self.nomination if self.nomination and self.nomination.victims else None
 
@@ -191,7 +197,9 @@ class PreemptReport(PodReport, kw_only=True):
     def may_need_priority(self) -> bool:
         """Whether the pod gets no node, and it makes sense to try a higher priority."""
         is_unknown = self.not_checked or self.undecided_by or self.error or not self.enabled
-        return not (self.winners or self.nominated or self.held or self.under_way or is_unknown)
+        return not (
+            self.winners or self.nominated or self.held or self.nomination_under_way or is_unknown
+        )
 
     @property
     def victims(self) -> tuple[EvictedPod, ...]:
@@ -239,7 +247,7 @@ class PreemptReport(PodReport, kw_only=True):
         """Whether a victim stays without a node in every order of events."""
         outcome = self.outcome_of_evictions
         has_pending = outcome is not None and outcome.harm.fewest_pending > 0
-        return has_pending or any(effect.is_surely_short for effect in self.left_short)
+        return has_pending or any(effect.always_ends_with_fewer_pods for effect in self.left_short)
 
     def _verdict_without_dry_run(self) -> str:
         """Return the verdict if something other than the dry run decides it; otherwise ""."""
@@ -247,7 +255,7 @@ class PreemptReport(PodReport, kw_only=True):
             return f"No: preemption cannot help {self._subject}, as {self.diagnosis}."
         if self.not_checked:
             return f"Not known: some rules for {self._subject} could not be checked."
-        nomination = self.under_way
+        nomination = self.nomination_under_way
         if nomination is not None and (nomination.fits_after or not self._gets_node):
             count = len(nomination.victims)
             pods = format_count(count, "pod")
@@ -258,7 +266,8 @@ class PreemptReport(PodReport, kw_only=True):
         if not self.eligible:
             return f"No: {self._subject} may not preempt, because of {self.ineligible_cause}."
         if self.undecided_by:
-            return f"Not known: {not_replayed(self.undecided_by)}, and may reject {self._subject}."
+            not_replayed = not_replayed_clause(self.undecided_by)
+            return f"Not known: {not_replayed}, and may reject {self._subject}."
         return ""
 
     def _verdict_with_node(self) -> str:
@@ -309,13 +318,17 @@ class PreemptReport(PodReport, kw_only=True):
         if higher and self.left_short:
             moves = "would only move" if self._surely_moves_problem else "may only move"
             return (
-                f"A higher priority {moves} {self._moved_problem}. {begin_sentence(cannot_evict)}"
+                f"A higher priority {moves} {self._moved_problem}. "
+                f"{as_sentence_keeping_names(cannot_evict)}"
             )
         fixes = self.fixes.items if self.fixes else ()
         shown_fixes = (fix for fix in fixes if not fix.is_detail)
         if higher and any(isinstance(fix.edits[0], RaisePriority) for fix in shown_fixes):
-            return f"Only with a higher priority: {cannot_evict}. With {higher.words} it could."
-        return f"No: {cannot_evict}. {begin_sentence(self._describe_obstacle())}"
+            return (
+                f"Only with a higher priority: {cannot_evict}. "
+                f"With {higher.priority_text} it could."
+            )
+        return f"No: {cannot_evict}. {as_sentence_keeping_names(self._describe_obstacle())}"
 
     def _verdict_for_kueue(self, admission: AdmissionExplanation) -> str:
         """Return the verdict for a job that waits for Kueue, which then decides whom to evict."""
@@ -350,8 +363,8 @@ class PreemptReport(PodReport, kw_only=True):
             for victim in victims
         )
 
-    def figures(self, candidate: RankedCandidate) -> tuple[str, ...]:
-        """Return a candidate's value for each of the `CRITERIA`."""
+    def criteria_values(self, candidate: RankedCandidate) -> tuple[str, ...]:
+        """Return a candidate's value for each of the `CRITERIA_HEADERS`."""
         violations = str(candidate.violations) if self.budgets_read else "not known"
         numbers = candidate.highest_priority, candidate.priority_sum, len(candidate.victims)
         return violations, *map(str, numbers), candidate.started or "not known"
@@ -389,11 +402,11 @@ class PreemptReport(PodReport, kw_only=True):
         """What the dry run finds for the one pod, such as "would evict 2 pods on n1"."""
         if self.winners:
             fits = "would fit" if self.on_node else "fits"
-            return f"{fits} {best_names(self.winners)} without preemption"
+            return f"{fits} {join_best_node_names(self.winners)} without preemption"
         if not self.nominated:
             return "would fit no node, even with preemption"
         pods = format_count(len(self.candidates[0].victims), "pod")
-        return f"would evict {pods} on {best_names(self.nominated)}"
+        return f"would evict {pods} on {join_best_node_names(self.nominated)}"
 
     @published
     def story(self) -> tuple[str, ...]:
@@ -410,7 +423,7 @@ class PreemptReport(PodReport, kw_only=True):
         victims = self.candidates[0].victims if self.candidates else ()
         return tuple(sorted({key for victim in victims for key in victim.budgets_violated}))
 
-    def dry_run(self) -> Iterator[TopicParagraph]:
+    def dry_run_paragraphs(self) -> Iterator[TopicParagraph]:
         """Yield paragraphs on the nodes that were tried, and on why evictions do not help there."""
         if self.unchecked:
             yield Topic.NOT_CHECKED, "; ".join(cause.message for cause in self.unchecked)
@@ -431,7 +444,7 @@ class PreemptReport(PodReport, kw_only=True):
             )
         yield from rejected_node_paragraphs(Topic.STILL_REJECTED, "even then ", self.still_rejected)
 
-    def consequences(self) -> Iterator[TopicParagraph]:
+    def consequence_paragraphs(self) -> Iterator[TopicParagraph]:
         """Yield paragraphs on why the node was chosen, what happens next, and what is uncertain."""
         if self.decided_by:
             yield Topic.DECIDED_BY, self.decided_by
@@ -498,11 +511,11 @@ def _describe_victims(outcome: Outcome, nominated: Sequence[str]) -> str:
     pods = format_range(harm.fewest, harm.most, format_count(harm.most, "pod"))
     is_one_node = len(nodes) == 1 and outcome.harm_range is None and not outcome.evicted_instead
     if is_one_node and nodes[0] in nominated:  # the scheduler may choose any nominated node
-        return f"{pods} on {best_names(nominated)}"
+        return f"{pods} on {join_best_node_names(nominated)}"
     return f"{pods} on {nodes[0]}" if is_one_node else pods
 
 
 def _describe_progress(outcome: Outcome) -> str:
     """Return a clause on how many of the waiting pods get a node."""
     is_futile = outcome.waiting and not outcome.best.placed
-    return "no waiting pod is scheduled" if is_futile else scheduled_pods(outcome)
+    return "no waiting pod is scheduled" if is_futile else describe_scheduled_pods(outcome)

@@ -7,7 +7,7 @@ a `PreemptReport`. `answers/preempt.py` then adds the rest, such as the fixes.
 
 from kschedx.diagnosis.explain.rejections.blockers import causes_of, unchecked_causes
 from kschedx.model.cluster.references import PodReference
-from kschedx.output.reports.candidates import RankedCandidate, Shortlist, may_nominate
+from kschedx.output.reports.candidates import RankedCandidate, Shortlist, possible_nominations
 from kschedx.output.reports.preempt import PreemptReport
 from kschedx.output.reports.rejected_nodes import RejectedNodes, group_nodes_by_causes
 from kschedx.output.reports.victims import EvictedPod
@@ -41,7 +41,7 @@ def dry_run_report(
     ranked.sort(key=lambda candidate: (*(-value for value in candidate.rank), candidate.node))
     shortlist = None
     if dry_run.max_candidates is not None:
-        names = may_nominate(dry_run.tried_nodes, ranked, dry_run.max_candidates)
+        names = possible_nominations(dry_run.tried_nodes, ranked, dry_run.max_candidates)
         shortlist = Shortlist(dry_run.max_candidates, len(dry_run.tried_nodes), names)
     not_helpful: tuple[RejectedNodes, ...] = ()
     if rejection is None:

@@ -11,7 +11,7 @@ from typing import Self
 from kschedx.base.published import published
 from kschedx.base.record import Record
 from kschedx.base.words import format_count, inflect
-from kschedx.model.api.quantity import show
+from kschedx.model.api.quantity import show_amount
 from kschedx.output.reports.report import Report
 from kschedx.replay.engine.batch import QueueState
 
@@ -45,7 +45,7 @@ class QueueResource(Record):
     def cells(self, resource: str) -> tuple[str, ...]:
         """Return what the queue deserves, has, requests and can get at most, for a table."""
         amounts = self.deserved, self.allocated, self.requested, self.at_most
-        return tuple("" if amount is None else show(resource, amount) for amount in amounts)
+        return tuple("" if amount is None else show_amount(resource, amount) for amount in amounts)
 
 
 def _queue_resource(queue: QueueState, resource: str) -> QueueResource:

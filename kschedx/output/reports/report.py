@@ -68,7 +68,7 @@ class Report(Record, kw_only=True):
         return (as_sentence(self.limit_note),) if self.cut_short else ()
 
 
-def not_replayed(plugins: Sequence[str]) -> str:
+def not_replayed_clause(plugins: Sequence[str]) -> str:
     """Return a phrase such as "Coscheduling is not replayed"."""
     return f"{join_names(plugins)} {inflect(len(plugins), 'is', 'are')} not replayed"
 
@@ -110,7 +110,7 @@ class PodReport(Report, kw_only=True):
             yield Topic.IGNORED, ignored_fields_sentence(self.scheduler, self.unknown_fields)
 
     @property
-    def premise(self) -> str:
+    def already_scheduled_note(self) -> str:
         """A note that an already scheduled pod is treated as a new one; empty for other pods."""
         if not self.on_node:
             return ""

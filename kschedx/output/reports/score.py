@@ -18,7 +18,7 @@ from kschedx.diagnosis.explain.rejections.blockers import (
     unchecked_nodes,
 )
 from kschedx.model.cluster.references import PodReference
-from kschedx.output.reports.report import PodReport, not_replayed
+from kschedx.output.reports.report import PodReport, not_replayed_clause
 from kschedx.replay.engine.attempt import Attempt, NodeScore
 
 
@@ -76,7 +76,8 @@ class ScoreReport(PodReport, kw_only=True):
         if not self.winners:
             return self._message_without_winner()
         if self.not_modelled:
-            return f"{key}: undecided: {winners} would win, but {not_replayed(self.not_modelled)}"
+            not_replayed = not_replayed_clause(self.not_modelled)
+            return f"{key}: undecided: {winners} would win, but {not_replayed}"
         if self.by_nomination:
             return f"{key} would get {winners}, its nominated node, so scores do not matter"
         if not self.nodes:
@@ -133,7 +134,7 @@ class ScoreReport(PodReport, kw_only=True):
         turns = ", then ".join(sorted(self.winners, reverse=True))
         return f"the scheduler takes them in turn: {turns}; the API does not show who is next"
 
-    def top(self, count: int) -> Self:
+    def with_best_nodes(self, count: int) -> Self:
         """Return a copy of the report with the scores of only the best `count` nodes."""
         return replace(self, nodes=self.nodes[:count])
 

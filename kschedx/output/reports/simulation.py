@@ -12,7 +12,7 @@ from typing import Final
 
 from kschedx.advice.fix import RejectedFix
 from kschedx.base.published import Hidden, published
-from kschedx.base.words import end_sentence
+from kschedx.base.words import as_sentence_unless_ended
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.output.reports.report import Report
@@ -66,12 +66,12 @@ class SimulationReport(Report, kw_only=True):
     def story(self) -> tuple[str, ...]:
         """The rows on what happens in the simulation as plain lines, and then the outlook."""
         rows = (row.statement.text for row in self.rows if not is_warning(row))
-        return tuple(map(end_sentence, filter(None, (*rows, self.outlook))))
+        return tuple(map(as_sentence_unless_ended, filter(None, (*rows, self.outlook))))
 
     @published
     def warnings(self) -> tuple[str, ...]:
         """The rows on side effects, further obstacles and doubts, as plain lines."""
-        return warnings_in(self.rows)
+        return warning_lines(self.rows)
 
 
 def is_warning(row: Row) -> bool:
@@ -82,6 +82,6 @@ def is_warning(row: Row) -> bool:
     return row.label in _WARNING_LABELS
 
 
-def warnings_in(rows: Iterable[Row]) -> tuple[str, ...]:
+def warning_lines(rows: Iterable[Row]) -> tuple[str, ...]:
     """Return the rows on side effects, further obstacles and doubts, as plain lines."""
-    return tuple(end_sentence(row.statement.text) for row in rows if is_warning(row))
+    return tuple(as_sentence_unless_ended(row.statement.text) for row in rows if is_warning(row))

@@ -24,14 +24,14 @@ from kschedx.changes.scenarios.rollout.report import (
     Search,
     TimelineEntry,
 )
-from kschedx.changes.verdicts.assessment import Assessment, counted_verdicts
+from kschedx.changes.verdicts.assessment import Assessment, describe_verdict_counts
 from kschedx.changes.verdicts.risk import Doubt, Verdict
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.references import ObjectName
 from kschedx.output.reports.report import Report
-from kschedx.output.reports.simulation import SimulationReport, warnings_in
+from kschedx.output.reports.simulation import SimulationReport, warning_lines
 from kschedx.replay.simulate.controllers.facts import Basis, StrategyStep
-from kschedx.replay.simulate.effect import Effect, LastingLoss, lasting_losses, worst_of_each
+from kschedx.replay.simulate.effect import Effect, LastingLoss, lasting_losses, worst_per_workload
 
 CANNOT_SIMULATE: Final = "its kind of rollout is not simulated"
 """The usual reason why a workload is not checked."""
@@ -135,7 +135,7 @@ class RolloutReport(SimulationReport, kw_only=True):
         return fix_by_number(self.fixes, number)
 
     @property
-    def condition(self) -> str:
+    def stuck_condition(self) -> str:
         """A phrase that says when the rollout gets stuck, such as "in some orders of events".
 
         It is used for rollouts that may or may not complete.
@@ -147,7 +147,7 @@ class RolloutReport(SimulationReport, kw_only=True):
         return self.new_pod.condition(self.workload.namespace)
 
     @property
-    def ending(self) -> tuple[str, ...]:
+    def ending_sentences(self) -> tuple[str, ...]:
         """Sentences that describe how the rollout ends if events happen in the worst order."""
         run = self.worst
         lines = [wait.message for wait in run.waits]
@@ -161,7 +161,7 @@ class RolloutReport(SimulationReport, kw_only=True):
         return tuple(lines)
 
     @property
-    def alternative(self) -> str:
+    def best_case_heading(self) -> str:
         """The heading for the timeline in which the rollout is not blocked."""
         if self.needs_recovery:
             return "Nothing stops the rollout if its pods become Ready:"
@@ -169,7 +169,7 @@ class RolloutReport(SimulationReport, kw_only=True):
             return "Nothing stops the rollout without the new pod:"
         return "Another order of events does not stop it:"
 
-    def difference(self) -> Sequence[TimelineEntry]:
+    def differing_best_case_events(self) -> Sequence[TimelineEntry]:
         """Return the part of the best-case timeline that differs from the worst-case timeline.
 
         The list of events starts just before the first difference.
@@ -233,7 +233,7 @@ class RolloutSummary(Record):
         return lasting_losses(self.effects)
 
     @property
-    def is_plain(self) -> bool:
+    def is_uneventful(self) -> bool:
         """Whether the rollout completes, and nothing more is to be said."""
         return self.outcome is RolloutOutcome.COMPLETES and not (self.cause or self.rows)
 
@@ -290,7 +290,7 @@ class RolloutList(Report, kw_only=True):
     @published
     def effects(self) -> tuple[Effect, ...]:
         """The worst effect on each workload in any of the rollouts that were simulated."""
-        return worst_of_each(effect for rollout in self.rollouts for effect in rollout.effects)
+        return worst_per_workload(effect for rollout in self.rollouts for effect in rollout.effects)
 
     @published
     def harmed(self) -> tuple[LastingLoss, ...]:
@@ -301,7 +301,7 @@ class RolloutList(Report, kw_only=True):
     def assessment(self) -> Assessment:
         """The risks and doubts of all rollouts."""
         why = "" if self.together else self.why_not_checked
-        unchecked = Assessment(doubts=unchecked_objects(self.not_checked, why))
+        unchecked = Assessment(doubts=doubts_on_unchecked_objects(self.not_checked, why))
         return Assessment.across([*(rollout.assessment for rollout in self.rollouts), unchecked])
 
     @published
@@ -313,13 +313,13 @@ class RolloutList(Report, kw_only=True):
         if self.together:
             return self.assessment.text(f"all {len(verdicts)} rollouts would complete")
         verdicts += (Verdict.NOT_CHECKED for _ in self.not_checked)
-        return f"{self.assessment.verdict.word}: {counted_verdicts(verdicts, 'rollout')}."
+        return f"{self.assessment.verdict.word}: {describe_verdict_counts(verdicts, 'rollout')}."
 
     @published
     def warnings(self) -> tuple[str, ...]:
         """The rows on the rollouts' side effects and on doubts, as plain lines."""
         rows_of_rollouts = (row for rollout in self.rollouts for row in rollout.rows)
-        return warnings_in(dict.fromkeys((*rows_of_rollouts, *self.rows)))
+        return warning_lines(dict.fromkeys((*rows_of_rollouts, *self.rows)))
 
     @published
     def story(self) -> tuple[str, ...]:
@@ -334,7 +334,7 @@ class RolloutList(Report, kw_only=True):
     def shown_rows(self) -> tuple[Row, ...]:
         """`rows`, and a row on the objects that are not simulated if any rollout was simulated."""
         why = "" if self.together else self.why_not_checked
-        doubts = unchecked_objects(self.not_checked if self.rollouts else (), why)
+        doubts = doubts_on_unchecked_objects(self.not_checked if self.rollouts else (), why)
         return (*self.rows, *(Row(Label.UNSURE, doubt.message) for doubt in doubts))
 
     @property
@@ -353,7 +353,7 @@ class RolloutList(Report, kw_only=True):
         return " ".join(sentences)
 
 
-def unchecked_objects(objects: Sequence[ObjectName], why: str = "") -> tuple[Doubt, ...]:
+def doubts_on_unchecked_objects(objects: Sequence[ObjectName], why: str = "") -> tuple[Doubt, ...]:
     """Return one doubt that names the objects which are not simulated; none if there are none."""
     if not objects:
         return ()

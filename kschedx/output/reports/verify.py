@@ -109,7 +109,7 @@ class VerifyReport(Report, kw_only=True):
         pods = f"{len(self.drifted)} of {format_count(self.placed, 'pod')}"
         return f"Drift: {pods} no longer {verb}"
 
-    def skipped_pending(self) -> Iterator[Paragraph]:
+    def skipped_pending_paragraphs(self) -> Iterator[Paragraph]:
         """Yield paragraphs on Pending pods whose message is missing or cannot be compared."""
         unrecorded_count = self.pending.get(AgreementStatus.NONE_RECORDED, 0)
         if unrecorded_count:
@@ -120,7 +120,7 @@ class VerifyReport(Report, kw_only=True):
         for reason, count in _count_reasons(self.not_compared):
             yield "Not compared", f"{format_count(count, 'Pending pod')}: {reason}"
 
-    def skipped_placed(self) -> Iterator[Paragraph]:
+    def skipped_placed_paragraphs(self) -> Iterator[Paragraph]:
         """Yield paragraphs on the scheduled pods that could not be checked against their node.
 
         Further paragraphs list the plugins that are not replayed, and the report's notes.

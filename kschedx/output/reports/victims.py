@@ -61,7 +61,7 @@ class HigherPriority(Record):
     """How far the pod's whole workload gets with this priority; null if that was not simulated."""
 
     @property
-    def words(self) -> str:
+    def priority_text(self) -> str:
         """The priority as text, such as "PriorityClass standard (1000)"."""
         return describe_class(self.priority_class, self.priority)
 

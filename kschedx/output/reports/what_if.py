@@ -49,7 +49,7 @@ class WhatIfReport(SimulationReport, kw_only=True):
         return " ".join((f"Simulated with {self.scheduler_name}.", *limits))
 
     @property
-    def basis(self) -> list[Paragraph]:
+    def assumption_paragraphs(self) -> list[Paragraph]:
         """Paragraphs on what the simulation assumes, and on the orders of events that it tried."""
         paragraphs = [("Assumed", text) for text in self.assumptions]
         if self.search:

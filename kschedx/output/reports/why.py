@@ -31,7 +31,7 @@ from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.explain.topic import Topic, TopicParagraph
 from kschedx.diagnosis.rows.effects import loss_clause
 from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.dead_nodes import DeadNodes, silence_of
+from kschedx.model.cluster.dead_nodes import DeadNodes, describe_unresponsive_nodes
 from kschedx.model.cluster.held_nodes import HeldNode
 from kschedx.model.cluster.ownership import workload_kind
 from kschedx.model.cluster.pod_workload import BARE_POD
@@ -157,7 +157,7 @@ class WhyReport(Report, kw_only=True):
         """
         return (
             (self.workload is not None and self.workload.is_fault)
-            or bool(self.faulty)
+            or bool(self.faulty_workloads)
             or (self.is_overview and bool(harmed_effects(self.effects)))
             or any(admission.finding for admission in self.admissions)
             or any(map(_shows_problem, self.explanations))
@@ -168,19 +168,19 @@ class WhyReport(Report, kw_only=True):
         """The rows from which `overview` is made, before they are sorted and get their fixes."""
         if not self.asked:  # the question is about a single pod
             return ()
-        rejected = self.unreplaced if self.workload is None else ()
+        rejected = self.unreplaced_rejected_pods if self.workload is None else ()
         admissions = self.admissions
         if self._is_about_one_object:
             admissions = tuple(admission for admission in admissions if not admission.has_quota)
-        return overview_rows(self.shown, self.faulty, rejected, admissions)
+        return overview_rows(self.shown_explanations, self.faulty_workloads, rejected, admissions)
 
     @property
-    def faulty(self) -> tuple[ExplainedWorkload, ...]:
+    def faulty_workloads(self) -> tuple[ExplainedWorkload, ...]:
         """The workloads of an overview that lack pods or are stuck."""
         return *self.lacking, *self.stuck
 
     @property
-    def unreplaced(self) -> list[RejectedPods]:
+    def unreplaced_rejected_pods(self) -> list[RejectedPods]:
         """The pods that a kubelet has rejected, and that their workloads have not replaced."""
         return [group for group in self.rejected if not group.leftover]
 
@@ -195,7 +195,7 @@ class WhyReport(Report, kw_only=True):
         return bool(self.overview) and not self._is_about_one_object
 
     @property
-    def shown(self) -> tuple[Explanation, ...]:
+    def shown_explanations(self) -> tuple[Explanation, ...]:
         """The explanations, without those that only say that pods wait for Kueue."""
         shown = []
         for explanation in self.explanations:
@@ -247,7 +247,7 @@ class WhyReport(Report, kw_only=True):
         """The verdict on all pods, such as "5 pods are Pending, for 2 reasons."."""
         where = "" if self.all_namespaces else f" in {self.asked}"
         queued_workloads = {name for admission in self.admissions for name in admission.workloads}
-        shown = self.shown
+        shown = self.shown_explanations
         no_status_count = sum(len(each.pods) for each in shown if each.lacks_status)
         pending_count = sum(len(each.pods) for each in shown) - no_status_count
         waiting = _count_clauses(
@@ -256,7 +256,7 @@ class WhyReport(Report, kw_only=True):
             (len(queued_workloads), "workload", "waits for Kueue", "wait for Kueue"),
         )
         missing_count = sum(workload.missing for workload in self.lacking)
-        rejected_count = sum(len(group.pods) for group in self.unreplaced)
+        rejected_count = sum(len(group.pods) for group in self.unreplaced_rejected_pods)
         faults = _count_clauses(
             (missing_count, "more pod" if shown else "pod", "is not created", "are not created"),
             (len(self.stuck), "workload", "is stuck", "are stuck"),
@@ -280,7 +280,7 @@ class WhyReport(Report, kw_only=True):
         if self.shown_instead:
             clauses.append(self.shown_instead)
         elif self.dead_nodes:
-            clauses.append(silence_of(self.dead_nodes.nodes))
+            clauses.append(describe_unresponsive_nodes(self.dead_nodes.nodes))
         if self.held_nodes:
             nodes = noun_and_names("node", [node.name for node in self.held_nodes])
             clauses.append(f"{nodes} cannot be drained now")
@@ -289,7 +289,7 @@ class WhyReport(Report, kw_only=True):
         return list(filter(None, clauses))
 
     @property
-    def has_one_answer(self) -> bool:
+    def one_fix_helps_all(self) -> bool:
         """Whether one fix solves all of a workload's explanations, so that they count as one.
 
         That is so if all pods lack only room, and the first fix of the featured explanation helps
@@ -316,7 +316,7 @@ class WhyReport(Report, kw_only=True):
         It is None if even the verdict may still change.
         """
         if self._all_lack_room and len(self.explanations) > 1:
-            return None  # the verdict depends on `has_one_answer`, and that on the first fix
+            return None  # the verdict depends on `one_fix_helps_all`, and that on the first fix
         workload = self.workload
         if workload is None or not self.pod_count:
             return Settled.OUTLOOK
@@ -329,7 +329,7 @@ class WhyReport(Report, kw_only=True):
         """The number of different causes for which pods are Pending or wait for Kueue."""
         if self.is_overview:
             return sum(not row.state for row in self.overview)  # other rows have a state
-        return len(overview_rows(self.shown, (), (), self.admissions))
+        return len(overview_rows(self.shown_explanations, (), (), self.admissions))
 
     def _workload_headline(self, workload: ExplainedWorkload) -> str:
         """Return the verdict on the workload that was asked about, with its Pending pods."""
@@ -339,7 +339,7 @@ class WhyReport(Report, kw_only=True):
         subject = _verdict_subject(self.asked, first.diagnosis)
         verb = _VERBS_BY_KIND.get(workload.kind, "has")
         has_pods = f"{subject} {verb} {_describe_pending_pods(self.pod_count, first)}"
-        if self._reason_count > 1 and not self.has_one_answer:
+        if self._reason_count > 1 and not self.one_fix_helps_all:
             cause = f"Pod {first.pod.name}: {first.diagnosis.reason or first.diagnosis.state}"
             return f"{has_pods}, for {self._reason_count} reasons. {cause}."
         if self.overview and self.overview[0].placed_count is not None:
@@ -361,7 +361,7 @@ class WhyReport(Report, kw_only=True):
         """
         if self.admission is not None and not self.admission.has_quota:
             return None
-        return next(iter(self.shown), None) if self._is_about_one_object else None
+        return next(iter(self.shown_explanations), None) if self._is_about_one_object else None
 
     @property
     def shown_workload(self) -> ExplainedWorkload | None:
@@ -377,7 +377,9 @@ class WhyReport(Report, kw_only=True):
         if self.workload is None or self.admissions or not self.workload.fixes.items:
             return self.next_steps
         # These fixes are numbered after those of the pods, so all of those must be known first.
-        are_pod_fixes_known = all(explanation.fixes is not None for explanation in self.shown)
+        are_pod_fixes_known = all(
+            explanation.fixes is not None for explanation in self.shown_explanations
+        )
         return self.workload.fixes if are_pod_fixes_known else None
 
     @property
@@ -385,10 +387,12 @@ class WhyReport(Report, kw_only=True):
         """Sentences that name the replayed scheduler, and say if the real one agrees."""
         kueue_versions = (admission.replayed_with for admission in self.admissions)
         if kueue := next(filter(None, kueue_versions), ""):
-            if self.shown or any(admission.nodes_replayed for admission in self.admissions):
+            if self.shown_explanations or any(
+                admission.nodes_replayed for admission in self.admissions
+            ):
                 return f"Replayed with {kueue} and {self.scheduler_name}."
             return f"Replayed with {kueue}."
-        if self.admissions and not self.shown:
+        if self.admissions and not self.shown_explanations:
             return "Kueue was not replayed."
         if not any(explanation.was_replayed for explanation in self.explanations):
             fixes = self.creation_fixes.items if self.creation_fixes else ()
@@ -403,7 +407,7 @@ class WhyReport(Report, kw_only=True):
         return f"Replayed with {self.scheduler_name}."
 
     @property
-    def recorded(self) -> str:
+    def agreement_sentence(self) -> str:
         """A sentence on how many pods have a matching message from the real scheduler, or ""."""
         total: Counter[AgreementStatus] = Counter()
         for explanation in self.explanations:
@@ -421,7 +425,7 @@ class WhyReport(Report, kw_only=True):
     def first_fix(self) -> Fix | None:
         return next(iter(self.numbered_fixes), None)
 
-    def numbers(self, fixes: Fixes) -> list[int]:
+    def numbers_of_fixes(self, fixes: Fixes) -> list[int]:
         """Return the number that each of these fixes has within the whole report."""
         # Two explanations can have equal fixes, so compare by identity.
         ids = list(map(id, self.numbered_fixes))
@@ -436,7 +440,7 @@ class WhyReport(Report, kw_only=True):
         """
         search_results = [
             *(admission.fixes for admission in self.admissions),
-            *(explanation.fixes for explanation in self.shown),
+            *(explanation.fixes for explanation in self.shown_explanations),
             self.creation_fixes,
         ]
         all_fixes = [fix for fixes in filter(None, search_results) for fix in fixes.items]
@@ -507,7 +511,9 @@ def dead_node_rows(dead: DeadNodes, *, has_others: bool, is_said: bool) -> Itera
     Two flags move rows to --details. `has_others` says that the overview has other problems to
     show. `is_said` says that it already lists the workloads that wait for a Terminating pod.
     """
-    silence = silence_of(dead.nodes)  # a clause that says which nodes do not respond
+    silence = describe_unresponsive_nodes(
+        dead.nodes
+    )  # a clause that says which nodes do not respond
     if dead.terminating:
         verb = inflect(len(dead.nodes), "holds", "hold")
         count = format_count(len(dead.terminating), "Terminating pod")

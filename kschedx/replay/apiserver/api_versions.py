@@ -5,20 +5,20 @@ This finds removed versions, such as a PodDisruptionBudget in `policy/v1beta1`, 
 """
 
 from kschedx.base.similar import likely_intended_name
-from kschedx.model.api.release import NEWEST, OLDEST, Release
+from kschedx.model.api.release import NEWEST_MINOR, OLDEST_MINOR, Release
 from kschedx.model.api.served_kinds import best_version, is_stable, served_kinds
 from kschedx.model.api.validation import InvalidField, RefusalAdvice, ValidationFault
 from kschedx.model.snapshot.kinds import kind_of
 from kschedx.model.snapshot.other_objects import is_custom
 
 
-def not_served(version: str, kind: str, release: Release) -> InvalidField | None:
+def refusal_if_not_served(version: str, kind: str, release: Release) -> InvalidField | None:
     """Return the refusal of a manifest with this `apiVersion` and `kind`.
 
     Return None if the release serves the kind in this version, or may do so, as for a custom kind.
     The refusal's remedy has the version or the kind that was probably meant.
     """
-    minor = min(max(release.minor, OLDEST), NEWEST)
+    minor = min(max(release.minor, OLDEST_MINOR), NEWEST_MINOR)
     served = served_kinds(minor)
     known_kind = kind_of(version, kind)
     if (version, kind) in served or is_custom(version) or (known_kind and known_kind.custom):
@@ -32,16 +32,20 @@ def not_served(version: str, kind: str, release: Release) -> InvalidField | None
             return None
         return _refuse_misspelling(version, kind, minor, is_group_known=False)
 
-    serving_minors = [n for n in range(OLDEST, NEWEST + 1) if (version, kind) in served_kinds(n)]
+    serving_minors = [
+        n for n in range(OLDEST_MINOR, NEWEST_MINOR + 1) if (version, kind) in served_kinds(n)
+    ]
     # A stable version is never removed, so if no release has the kind there, it is a mistake.
     if is_stable(version) and not serving_minors:
         return _refuse_misspelling(version, kind, minor, is_group_known=True)
-    if release.instead_of:  # The cluster runs an unsupported release, whose kinds are not known.
+    if (
+        release.unsupported_version
+    ):  # The cluster runs an unsupported release, whose kinds are not known.
         return None
 
     why = f"Kubernetes 1.{minor} does not serve {kind} in {version}"
     if max(serving_minors, default=0) < minor:
-        since = serving_minors[-1] + 1 if serving_minors else OLDEST
+        since = serving_minors[-1] + 1 if serving_minors else OLDEST_MINOR
         why = f"Kubernetes 1.{since} or newer does not serve {kind} in {version}"
     successor = best_version(kind, minor)
     action = f"Use {successor}" if successor else "Leave the object out"

@@ -6,7 +6,8 @@ who has set that field. kschedx learns this from the previous manifest or from t
 managedFields, and otherwise has to assume.
 
 A value of the type `Fields` is a set of field paths in the format of managedFields, such as
-{"f:spec": {"f:replicas": {}}}. The kinds in `APPLIED` are workloads, such as Deployments and Jobs.
+{"f:spec": {"f:replicas": {}}}. The kinds in `APPLIED_WORKLOADS` are workloads, such as Deployments
+and Jobs.
 """
 
 from collections.abc import Iterator
@@ -22,20 +23,20 @@ from kschedx.model.api.validation import InvalidField, ValidationFault
 from kschedx.model.ecosystem.deploy_tools import HELM, KUBECTL, DeployTool
 from kschedx.model.ecosystem.owner_kind import Scalar
 from kschedx.model.snapshot.admission.field_owners import (
-    CLIENT_SIDE,
+    CLIENT_SIDE_MANAGER,
     FieldOwners,
-    applier_of,
     fields_by_manager,
+    server_side_manager_of,
 )
 from kschedx.model.snapshot.admission.field_sets import Fields, fields_of, union, without_values
 from kschedx.model.snapshot.custom_resources import CustomResource, shape_of
-from kschedx.model.snapshot.kinds import APPLIED, MERGED
-from kschedx.replay.apiserver.differences import NOT_WRITTEN, WRITABLE
+from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS, OTHER_APPLIED_KINDS
+from kschedx.replay.apiserver.differences import NON_CONTENT_FIELDS, WRITABLE_METADATA
 from kschedx.replay.apiserver.merge import (
+    expand_atomic_maps,
     merge_manifest,
     overwritten_fields,
     remove_dropped_fields,
-    with_keys_of_maps,
 )
 from kschedx.replay.apiserver.write import schema_in
 
@@ -68,13 +69,19 @@ _NOT_FROM_MANIFESTS: Final = {
 
 If the field owners of an object are unknown, kschedx assumes that no manifest set these fields.
 """
-_KINDS_WITH_CLUSTER_SET_FIELDS: Final = (*MERGED, Namespace, Node, PersistentVolume, Pod)
+_KINDS_WITH_CLUSTER_SET_FIELDS: Final = (
+    *OTHER_APPLIED_KINDS,
+    Namespace,
+    Node,
+    PersistentVolume,
+    Pod,
+)
 """The kinds in whose spec the cluster sets fields that no manifest has."""
 _SPEC: Final = "f:spec"
 """The key of `spec` in a set of field paths."""
 
 
-class Method(Record, kw_only=True):
+class WriteMethod(Record, kw_only=True):
     """How a deploy tool sends a manifest to the API server: the kind of request and its options."""
 
     tool: DeployTool | None = None
@@ -95,11 +102,11 @@ class Method(Record, kw_only=True):
     """Whether a server-side apply overwrites the fields of other managers, instead of failing."""
     removes_if_owner_unknown: bool = False
     """Whether a field that the manifest omits is assumed to be removed if its owner is unknown."""
-    may_fill_in: bool = False
+    may_replace_variables: bool = False
     """Whether a pipeline may still replace variables and decrypt values in the manifest."""
-    marks: Value | None = None
+    added_metadata: Value | None = None
     """The "labels" and "annotations" that the tool adds. They are only used for a dry run."""
-    sent_as: "Method | None" = None
+    dry_run_method: "WriteMethod | None" = None
     """The method for a dry run on the real server; None to use this method.
 
     A dry run sometimes has to be sent differently to have the effect of the real request.
@@ -134,7 +141,7 @@ class ManifestToApply(Record, dict=True):
     last: Value | None
     """The manifest that was applied last, if it is known."""
     owners: FieldOwners
-    method: Method
+    method: WriteMethod
     kind: type | None
     """The object's Python type; None if snapshots do not hold objects of its kind."""
     is_whole: bool
@@ -215,7 +222,7 @@ class ManifestToApply(Record, dict=True):
         own_names = [self._manager]
         if self._manager == KUBECTL.manager:
             # kubectl's server-side apply takes over the fields of its client-side apply.
-            own_names.append(CLIENT_SIDE)
+            own_names.append(CLIENT_SIDE_MANAGER)
         by_manager = self._fields_by_manager
         return {name: fields for name, fields in by_manager.items() if name not in own_names}
 
@@ -225,7 +232,7 @@ class ManifestToApply(Record, dict=True):
         # If the tool is unknown, the names in managedFields do not show which manager is another.
         fields = union(self._fields_by_other_manager.values()) if self._tool.manager else {}
         # `owners.others` has the spec's fields of everybody but the previous apply's manager.
-        if (self.kind in APPLIED and not self._follows_other_manager) or not fields:
+        if (self.kind in APPLIED_WORKLOADS and not self._follows_other_manager) or not fields:
             return fields | {_SPEC: self.owners.others}
         return fields
 
@@ -236,7 +243,7 @@ class ManifestToApply(Record, dict=True):
         is_first_by_kubectl = self.method.tool is KUBECTL and self.last is None
         if not (stops_at_conflicts and is_first_by_kubectl):
             return False
-        return applier_of(self.live) not in ("", self._manager)
+        return server_side_manager_of(self.live) not in ("", self._manager)
 
     @cached_property
     def _previously_applied_fields(self) -> Fields:
@@ -251,7 +258,9 @@ class ManifestToApply(Record, dict=True):
         # An apply cannot remove the status, or metadata such as the name and the uid.
         fields = {key: subtree for key, subtree in fields.items() if key != "f:status"}
         metadata = fields.get("f:metadata", {})
-        fields["f:metadata"] = {key: metadata[key] for key in metadata if key[2:] in WRITABLE}
+        fields["f:metadata"] = {
+            key: metadata[key] for key in metadata if key[2:] in WRITABLE_METADATA
+        }
         if self.kind is not None:
             in_last_manifest = fields.get(_SPEC, {}) if self.last is not None else {}
             fields[_SPEC] = union([self._removable_spec_fields(), in_last_manifest])
@@ -266,8 +275,8 @@ class ManifestToApply(Record, dict=True):
         # the server's defaults, and does not list the single keys of a map such as nodeSelector.
         includes_defaults = self.owners.with_defaults
         if owned and includes_defaults:
-            owned = with_keys_of_maps(owned, live_spec, schema)
-        if self.kind not in APPLIED:
+            owned = expand_atomic_maps(owned, live_spec, schema)
+        if self.kind not in APPLIED_WORKLOADS:
             return owned or {}
 
         removes_omitted = self._tool.keeps_releases or self.method.removes_if_owner_unknown
@@ -302,13 +311,17 @@ class ManifestToApply(Record, dict=True):
         The result is empty for workloads, which `_removable_spec_fields` covers, and for the kinds
         that snapshots do not hold.
         """
-        if self.kind is None or self.kind in APPLIED or (self.is_whole and self.knows_owners):
+        if (
+            self.kind is None
+            or self.kind in APPLIED_WORKLOADS
+            or (self.is_whole and self.knows_owners)
+        ):
             return {}
         if issubclass(self.kind, CustomResource):
             removes_all = self.method.removes_if_owner_unknown and self.last is None
             shape = {"spec": shape_of(self.kind.group, self.kind.kind)}
             return _replaced_pod_settings(shape, self.live, self.manifest, removes_all=removes_all)
-        live = {key: value for key, value in self.live.items() if key not in NOT_WRITTEN}
+        live = {key: value for key, value in self.live.items() if key not in NON_CONTENT_FIELDS}
         if self.kind in _KINDS_WITH_CLUSTER_SET_FIELDS:
             # Keep what the manifest does not mention, such as the volumeName of a bound claim.
             manifest_spec = self.manifest.get("spec") or {}
@@ -324,7 +337,7 @@ class ManifestToApply(Record, dict=True):
         """
         others = self._fields_of_others
         if self.method.tool is None:
-            others = {_SPEC: self.owners.others} if self.kind in APPLIED else {}
+            others = {_SPEC: self.owners.others} if self.kind in APPLIED_WORKLOADS else {}
         return tuple(self._overwritten_paths(others))
 
     def _overwritten_paths(self, fields: Fields) -> Iterator[str]:

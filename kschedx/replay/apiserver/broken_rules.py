@@ -17,7 +17,7 @@ from kschedx.model.snapshot.admission.requirements import items_at
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.other_objects import is_custom
 from kschedx.replay.apiserver import formats
-from kschedx.replay.apiserver.rule_table import NOT_VALIDATED, OF_EVERY_OBJECT, RULES
+from kschedx.replay.apiserver.rule_table import METADATA_RULES, NOT_VALIDATED, RULES
 from kschedx.replay.apiserver.rules import (
     Choice,
     Required,
@@ -27,7 +27,7 @@ from kschedx.replay.apiserver.rules import (
     ValidationRule,
 )
 
-GENERATED: Final = "schema_rules.tsv"
+GENERATED_TABLE: Final = "schema_rules.tsv"
 """The generated table, with the columns type, path, rule, argument, first and last release."""
 _ANY_NAME_RULE: Final = TextRule("metadata.name", formats.PATH_SEGMENT)
 _CUSTOM_RESOURCE_NAME_RULE: Final = TextRule("metadata.name", formats.DNS_SUBDOMAIN)
@@ -46,7 +46,7 @@ def broken_rules(
     version = str(document.get("apiVersion"))
     is_custom_resource = is_custom(version) and ".openshift.io/" not in version
     name_rule = _CUSTOM_RESOURCE_NAME_RULE if is_custom_resource else _ANY_NAME_RULE
-    for rule in (name_rule, *OF_EVERY_OBJECT):
+    for rule in (name_rule, *METADATA_RULES):
         for violation in rule.problems(document):
             yield rule, violation
 
@@ -100,13 +100,13 @@ def _generated_rules() -> Mapping[str, list[ValidationRule]]:
     """Return the rules in the generated table, by the name of the type that they apply to."""
     rules: dict[str, list[ValidationRule]] = {}
     for type_name, path, rule_kind, argument, first_minor, last_minor in read_generated_table(
-        __name__, GENERATED
+        __name__, GENERATED_TABLE
     ):
         rule: ValidationRule = Required(path)
         if rule_kind == "choice":
             rule = Choice(path, tuple(argument.split(",")))
         elif rule_kind == "name":
-            rule = TextRule(path, formats.NAMES[argument])
+            rule = TextRule(path, formats.NAME_FORMATS[argument])
         rule = replace(
             rule, since=int(first_minor or rule.since), until=int(last_minor or rule.until)
         )

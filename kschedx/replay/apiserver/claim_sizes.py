@@ -18,13 +18,13 @@ from kschedx.model.cluster.printed_commands import compact_json, kubectl
 from kschedx.model.cluster.quotas import claim_use, quota_exceeded
 from kschedx.model.snapshot.admission.admit import Admission
 
-SIZE: Final = "spec.resources.requests.storage"
+SIZE_FIELD: Final = "spec.resources.requests.storage"
 
 
-NEW_CLAIM: Final = RefusalAdvice(
+NEW_CLAIM_ADVICE: Final = RefusalAdvice(
     "Add a claim with another name and copy the data",
     "deleting this claim can delete its data",
-    or_keep=True,
+    can_keep_old_value=True,
 )
 """The advice for a change that an existing claim does not allow."""
 
@@ -42,7 +42,7 @@ def refused_sizes(
     `old` is only the previous manifest, so it lacks what the cluster fills in.
     """
     for why in _limit_and_quota_refusals(admission.claim(new), admission):
-        yield InvalidField(SIZE, f"is not allowed: {why}")
+        yield InvalidField(SIZE_FIELD, f"is not allowed: {why}")
     if old is not None:
         yield from _refused_resize(old, new, admission, is_stored=is_stored)
 
@@ -100,25 +100,27 @@ def _refused_resize(
     is_bound = old.status.phase == "Bound" or (old.spec.volume_name and not old.metadata.uid)
     if is_stored and not is_bound:
         remedy = RefusalAdvice("Keep the old size until the claim is bound")
-        yield InvalidField(SIZE, f"cannot be changed {sizes} while the claim is not bound", remedy)
+        yield InvalidField(
+            SIZE_FIELD, f"cannot be changed {sizes} while the claim is not bound", remedy
+        )
     elif new_size < old_size:
         # Since 1.32, RecoverVolumeExpansionFailure is on by default. It lets a user lower the
         # request again, as long as it stays above the size that the volume really has.
         can_recover = admission.server.since(32)
         if not (can_recover and 0 < storage_nano(old.status.capacity) < new_size):
-            yield InvalidField(SIZE, f"cannot shrink {sizes}", NEW_CLAIM)
+            yield InvalidField(SIZE_FIELD, f"cannot shrink {sizes}", NEW_CLAIM_ADVICE)
     elif storage_class is None:
         if class_name:
             is_certain = snapshot.read(StorageClass)
             why = f"StorageClass {class_name} does not exist"
         else:
-            is_certain = not old.takes_default or is_stored
+            is_certain = not old.uses_default_class or is_stored
             why = "it has no StorageClass"
         if is_certain:
             why = f"cannot grow {sizes}: {why}"
         else:
             why = f"is perhaps not allowed to grow {sizes}: its StorageClass is not known"
-        yield InvalidField(SIZE, why, NEW_CLAIM, is_certain=is_certain)
+        yield InvalidField(SIZE_FIELD, why, NEW_CLAIM_ADVICE, is_certain=is_certain)
     else:
         yield from _refused_expansion(storage_class, class_name, sizes, admission)
 
@@ -130,13 +132,13 @@ def _refused_expansion(
     # An older snapshot file does not have allowVolumeExpansion, even if the cluster sets it.
     if storage_class.allow_volume_expansion is None and admission.snapshot.may_lack_fields:
         why = f"can grow {sizes} only if its StorageClass allows expansion, which is not known"
-        yield InvalidField(SIZE, why, is_certain=False)
+        yield InvalidField(SIZE_FIELD, why, is_certain=False)
     elif not storage_class.allow_volume_expansion:
         action = "Allow expansion, if the driver supports it"
         patch = compact_json({"allowVolumeExpansion": True})
         command = kubectl("patch", f"storageclass/{class_name}", "-p", patch)
         yield InvalidField(
-            SIZE,
+            SIZE_FIELD,
             f"cannot grow {sizes}: StorageClass {class_name} does not allow expansion",
-            RefusalAdvice(action, command=command, or_keep=True),
+            RefusalAdvice(action, command=command, can_keep_old_value=True),
         )

@@ -17,12 +17,16 @@ from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object
 from kschedx.model.api.release import Release
 from kschedx.model.api.schema import Value
-from kschedx.model.api.storage import BETA_CLASS, READ_WRITE_ONCE_POD, PersistentVolumeClaim
-from kschedx.model.api.validation import InvalidField, RefusalAdvice, shown
+from kschedx.model.api.storage import (
+    BETA_CLASS_ANNOTATION,
+    READ_WRITE_ONCE_POD,
+    PersistentVolumeClaim,
+)
+from kschedx.model.api.validation import InvalidField, RefusalAdvice, show_field_value
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.claim_sizes import NEW_CLAIM, SIZE, refused_sizes
+from kschedx.replay.apiserver.claim_sizes import NEW_CLAIM_ADVICE, SIZE_FIELD, refused_sizes
 from kschedx.replay.apiserver.proposal import Proposal
 from kschedx.replay.apiserver.spec_changes import MAYBE_DROPPED, SpecChange
 from kschedx.replay.apiserver.update_rules import update_rules
@@ -140,7 +144,7 @@ def _immutable_field_changes(update: SpecChange, minor: int) -> Iterator[Invalid
     new = rules.as_stored(as_document(update.new))
     paths = (change.path for change in rules.refused_changes(old, new))
     # The names of the fields of the spec to compare. A path is like ("spec", "accessModes").
-    names = {path[1] for path in paths if ".".join(path) != SIZE}
+    names = {path[1] for path in paths if ".".join(path) != SIZE_FIELD}
     # The API server fills in either of the two sources from the other, so a source is not compared
     # if the new claim has only the other one.
     names -= {"dataSource", "dataSourceRef"}
@@ -152,8 +156,8 @@ def _immutable_field_changes(update: SpecChange, minor: int) -> Iterator[Invalid
         names |= {"storageClassName", "volumeName"}
     wait_until_bound = RefusalAdvice("Keep the old value until the claim is bound")
     for name in sorted(names):
-        remedy = wait_until_bound if name == "volumeAttributesClassName" else NEW_CLAIM
-        yield from update.changes(remedy, name)
+        remedy = wait_until_bound if name == "volumeAttributesClassName" else NEW_CLAIM_ADVICE
+        yield from update.refuse_changes(remedy, name)
 
 
 def _refused_class_annotation(
@@ -162,10 +166,13 @@ def _refused_class_annotation(
     """Yield a refusal if the deprecated annotation for the StorageClass changes."""
     if old is None:
         return
-    old_class = old.metadata.annotations.get(BETA_CLASS)
-    new_class = new.metadata.annotations.get(BETA_CLASS)
+    old_class = old.metadata.annotations.get(BETA_CLASS_ANNOTATION)
+    new_class = new.metadata.annotations.get(BETA_CLASS_ANNOTATION)
     # The server allows one change: the class may move from the annotation to storageClassName.
     moves_to_field = new_class is None and old_class == new.spec.storage_class_name
     if (old_class or "") != (new_class or "") and not moves_to_field:
-        why = f"cannot change {BETA_CLASS} from {shown(old_class)} to {shown(new_class)}"
-        yield InvalidField("metadata.annotations", why, NEW_CLAIM)
+        why = (
+            f"cannot change {BETA_CLASS_ANNOTATION} "
+            f"from {show_field_value(old_class)} to {show_field_value(new_class)}"
+        )
+        yield InvalidField("metadata.annotations", why, NEW_CLAIM_ADVICE)

@@ -30,7 +30,9 @@ class FieldCorrection(Record):
         return f"Correction({self.name}, {self.line}, {self.path})"
 
 
-def corrected(document: Any, name: ObjectName, corrections: Iterable[FieldCorrection]) -> Any:
+def apply_field_corrections(
+    document: Any, name: ObjectName, corrections: Iterable[FieldCorrection]
+) -> Any:
     """Return `document`, the plain values of the object `name`, with its corrections applied."""
     for correction in corrections:
         if correction.name == name and correction.path:

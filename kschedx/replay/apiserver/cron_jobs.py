@@ -2,19 +2,24 @@
 
 kschedx's types have only the fields that affect scheduling, and lack others such as `hostPID` and
 `envFrom`. A CronJob that changes only in such fields must still differ from the stored one, or its
-next run would not be tested. So its template gets the annotation `CHANGED_FIELDS` with their names.
+next run would not be tested. So its template gets the annotation `CHANGED_FIELDS_ANNOTATION` with
+their names.
 """
 
 from kschedx.base.record import replace
 from kschedx.base.words import join_names
 from kschedx.model.api.pod import PodTemplate
-from kschedx.model.api.workloads.workload import CHANGED_FIELDS, INVALID_POD, PodOwner
+from kschedx.model.api.workloads.workload import (
+    CHANGED_FIELDS_ANNOTATION,
+    INVALID_POD_ANNOTATION,
+    PodOwner,
+)
 from kschedx.model.snapshot.admission.pod_security import template_in, traits_of
 from kschedx.model.snapshot.admission.stored_template import changed_fields
 from kschedx.model.snapshot.admission.unread_fields import (
-    added_to_saved,
-    as_written,
+    describe_added_settings,
     with_start_in_template,
+    without_added_annotations,
 )
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.proposal import Proposal
@@ -27,17 +32,17 @@ def with_marked_template(new: PodOwner, proposal: Proposal, cluster: Snapshot) -
     """
     old = proposal.old
     if not isinstance(old, PodOwner):
-        return with_start_in_template(new, cluster, is_draft=proposal.may_fill_in)
+        return with_start_in_template(new, cluster, is_draft=proposal.may_replace_variables)
     fields = _changed_fields(old, new, proposal, cluster)
     if not fields and _without_marks(new.template) == _without_marks(old.template):
         return new.with_template(old.template)
-    new = with_start_in_template(new, cluster, is_draft=proposal.may_fill_in)
+    new = with_start_in_template(new, cluster, is_draft=proposal.may_replace_variables)
     if not fields:
         return new
     # The earlier annotation stays in the new one, so that a second change of a field shows too.
-    earlier_fields = old.template.metadata.annotations.get(CHANGED_FIELDS)
+    earlier_fields = old.template.metadata.annotations.get(CHANGED_FIELDS_ANNOTATION)
     names = [earlier_fields, *fields] if earlier_fields else fields
-    return new.with_template_annotation(CHANGED_FIELDS, join_names(names))
+    return new.with_template_annotation(CHANGED_FIELDS_ANNOTATION, join_names(names))
 
 
 def _changed_fields(
@@ -49,7 +54,7 @@ def _changed_fields(
         after = template_in(new, proposal.after) or {}
         return changed_fields(before, after)
     # A snapshot file lacks the dropped fields. It has only annotations that summarize some of them.
-    if added := added_to_saved(old, new, cluster):
+    if added := describe_added_settings(old, new, cluster):
         return [added]
     # The manifest may also remove a setting that Pod Security admission requires.
     if traits_of(old, cluster) != traits_of(new, cluster):
@@ -59,7 +64,7 @@ def _changed_fields(
 
 def _without_marks(template: PodTemplate) -> PodTemplate:
     """Return a template without the annotations that kschedx has added in an earlier write."""
-    metadata = as_written(template).metadata
-    marks = CHANGED_FIELDS, INVALID_POD
+    metadata = without_added_annotations(template).metadata
+    marks = CHANGED_FIELDS_ANNOTATION, INVALID_POD_ANNOTATION
     kept = {key: value for key, value in metadata.annotations.items() if key not in marks}
     return replace(template, metadata=replace(metadata, annotations=kept))

@@ -15,13 +15,13 @@ from kschedx.model.api.schema import Schema, Value
 from kschedx.model.api.validation import format_path
 from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
 from kschedx.model.snapshot.admission.stored_template import normalize_pod_spec
-from kschedx.replay.apiserver.merge import by_merge_key, differs
+from kschedx.replay.apiserver.merge import by_merge_key, values_differ
 
-WRITABLE: Final = ("labels", "annotations", "finalizers", "ownerReferences")
+WRITABLE_METADATA: Final = ("labels", "annotations", "finalizers", "ownerReferences")
 """The fields of an existing object's metadata that a request can change."""
-NOT_FROM_MANIFESTS: Final = ("kschedx.io/", LAST_APPLIED)
+ADDED_ANNOTATION_PREFIXES: Final = ("kschedx.io/", LAST_APPLIED)
 """The prefixes of the annotation keys that kschedx and kubectl add to objects."""
-NOT_WRITTEN: Final = ("apiVersion", "kind", "metadata", "status")
+NON_CONTENT_FIELDS: Final = ("apiVersion", "kind", "metadata", "status")
 """The top-level fields that are not part of an object's content, unlike `spec` or `data`."""
 _ORDERED_ITEM_TYPES: Final = ("Container", "EnvVar")
 """The types of list items whose order matters, although their lists are merged by key."""
@@ -55,8 +55,8 @@ def _writable_part(document: Value | None) -> Value:
     """Return the fields of an object that a request can change."""
     document = document or {}
     all_metadata = document.get("metadata") or {}
-    metadata = {name: all_metadata.get(name) for name in WRITABLE}
-    content = {name: value for name, value in document.items() if name not in NOT_WRITTEN}
+    metadata = {name: all_metadata.get(name) for name in WRITABLE_METADATA}
+    content = {name: value for name, value in document.items() if name not in NON_CONTENT_FIELDS}
     return {"metadata": metadata, **content}
 
 
@@ -72,7 +72,7 @@ def _differences(old: Any, new: Any, schema: Schema, path: Path) -> Iterator[Fie
         yield from _differences_in_mapping(old, new, schema, path)
     elif isinstance(old, list | None) and isinstance(new, list | None):
         yield from _differences_in_list(old or [], new or [], schema, path)
-    elif schema.type != "quantity" or differs(old, new):  # quantities are compared by amount
+    elif schema.type != "quantity" or values_differ(old, new):  # quantities are compared by amount
         yield FieldChange(path, old, new)
 
 
@@ -86,7 +86,7 @@ def _differences_in_mapping(
     old = old or {}
     new = new or {}
     for key in sorted({*old, *new}, key=str):
-        if path[-1:] == ("annotations",) and str(key).startswith(NOT_FROM_MANIFESTS):
+        if path[-1:] == ("annotations",) and str(key).startswith(ADDED_ANNOTATION_PREFIXES):
             continue
         old_value = old.get(key)
         new_value = new.get(key)

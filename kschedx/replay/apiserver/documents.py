@@ -22,19 +22,19 @@ from kschedx.model.snapshot.files.old_versions import to_current_version
 T = TypeVar("T", bound=Object)
 
 
-def as_stated(document: Value, kind: type[T]) -> T:
+def typed_without_defaults(document: Value, kind: type[T]) -> T:
     """Convert a document to the type `kind`, without adding defaults. Raises WrongTypeError."""
     version = str(document.get("apiVersion", ""))
     kind_name = str(document.get("kind", ""))
     return convert(to_current_version(version, kind_name, document), kind)
 
 
-def as_typed(document: Value, kind: type[T], release: Release) -> T:
+def typed_with_defaults(document: Value, kind: type[T], release: Release) -> T:
     """Convert a document to the type `kind`, with the server's defaults. Raises WrongTypeError."""
-    return apply_defaults(as_stated(document, kind), release)
+    return apply_defaults(typed_without_defaults(document, kind), release)
 
 
-def as_stored(document: Value) -> Value:
+def with_string_data_encoded(document: Value) -> Value:
     """Return a Secret with its `stringData` encoded into `data`, as the server stores it.
 
     A later apply that drops a key from `stringData` therefore does not remove it. Other documents

@@ -25,22 +25,22 @@ from kschedx.model.api.scheduling import PriorityClass, RuntimeClass
 from kschedx.model.api.schema import Value
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.validation import InvalidField, ValidationFault
-from kschedx.model.api.workloads.workload import INVALID_POD, PodOwner, Workload
+from kschedx.model.api.workloads.workload import INVALID_POD_ANNOTATION, PodOwner, Workload
 from kschedx.model.cluster.mutations.real_pod import RealPod
 from kschedx.model.cluster.ownership import templates_of
 from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.replayed_refusals import is_replayed, replayed_codes
-from kschedx.model.ecosystem.deploy_tools import KUBECTL, UNKNOWN
+from kschedx.model.cluster.replayed_refusals import replay_reproduces_refusal, replayed_codes
+from kschedx.model.ecosystem.deploy_tools import KUBECTL, UNKNOWN_TOOL
 from kschedx.model.snapshot.admission.admit import Admission
-from kschedx.model.snapshot.admission.field_owners import CLIENT_SIDE
-from kschedx.model.snapshot.admission.unread_fields import REAL_POD
+from kschedx.model.snapshot.admission.field_owners import CLIENT_SIDE_MANAGER
+from kschedx.model.snapshot.admission.unread_fields import REAL_POD_ANNOTATION
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.apply import Method
-from kschedx.replay.apiserver.differences import WRITABLE
+from kschedx.replay.apiserver.apply import WriteMethod
+from kschedx.replay.apiserver.differences import WRITABLE_METADATA
 from kschedx.replay.apiserver.documents import pod_spec_in
-from kschedx.replay.apiserver.earlier_steps import OF_QUOTA, EarlierSteps
+from kschedx.replay.apiserver.earlier_steps import REFUSED_BY_QUOTA, EarlierSteps
 from kschedx.replay.apiserver.proposal import Proposal
 from kschedx.replay.apiserver.validation import placeholders_in
 from kschedx.replay.apiserver.write import DryRunResult, Write
@@ -50,7 +50,7 @@ Verb = Literal["create", "merge", "apply", "replace", "get"]
 _KUBECTL_MANAGERS: Final = {
     "apply": KUBECTL.manager,
     "create": "kubectl-create",
-    "merge": CLIENT_SIDE,
+    "merge": CLIENT_SIDE_MANAGER,
     "replace": "kubectl-replace",
 }
 """The field manager of kubectl for each verb. These names are also used for an unknown tool."""
@@ -102,18 +102,18 @@ class DryRunAnswer(Record):
 
     of_object: Reply
     """The reply to the write itself."""
-    of_pod: Reply | None = None
+    pod_reply: Reply | None = None
     """The reply for a pod of the workload's template; None if no pod was tried."""
     pod: Pod | None = None
     """That pod with the changes that admission has made, such as injected containers."""
 
 
-def question_for(
+def dry_run_question_for(
     write: Write, proposal: Proposal, first: Snapshot, now: Snapshot
 ) -> DryRunQuestion | None:
     """Return the dry run for a write; None if the real server cannot be asked about it."""
     name = write.name
-    method = proposal.method.sent_as or proposal.method
+    method = proposal.method.dry_run_method or proposal.method
     # The real server does not have a namespace that only an earlier step creates.
     is_new_namespace = (
         name.namespace and first.all(Namespace) and not first.get(Namespace, name.namespace)
@@ -141,25 +141,25 @@ def question_for(
     creates_pod = with_pod or (isinstance(write.new, Pod) and write.old is None)
     pod_spec = pod_spec_in(proposal.after) if creates_pod else None
 
-    tool = method.tool or UNKNOWN
-    usual_manager = _KUBECTL_MANAGERS[verb] if tool in (KUBECTL, UNKNOWN) else tool.manager
+    tool = method.tool or UNKNOWN_TOOL
+    usual_manager = _KUBECTL_MANAGERS[verb] if tool in (KUBECTL, UNKNOWN_TOOL) else tool.manager
     return DryRunQuestion(
         verb=verb,
-        document=_as_sent(document, method.marks or {}),
+        document=_as_sent(document, method.added_metadata or {}),
         namespace=name.namespace,
         last=last and _as_sent(last, {}),
         manager=method.manager or usual_manager,
         forces_conflicts=method.forces_conflicts,
-        knows_tool=tool is not UNKNOWN,
+        knows_tool=tool is not UNKNOWN_TOOL,
         is_strict=method.is_strict,
-        may_fill_in=method.may_fill_in,
+        may_fill_in=method.may_replace_variables,
         with_pod=with_pod,
         lacking=tuple(_references_to_new_objects(pod_spec, name.namespace, first, now)),
         claims_for=_pod_with_new_claims(write, first),
     )
 
 
-def _verb_of(method: Method) -> Verb:
+def _verb_of(method: WriteMethod) -> Verb:
     if method.creates:
         return "create"
     if method.replaces:
@@ -195,7 +195,7 @@ def _as_sent(document: Value, marks: Value) -> Value:
     `marks` has the "labels" and "annotations" that the deploy tool would add.
     """
     all_metadata = document.get("metadata") or {}
-    sent_keys = ("name", "namespace", *WRITABLE)
+    sent_keys = ("name", "namespace", *WRITABLE_METADATA)
     metadata = {key: all_metadata[key] for key in sent_keys if key in all_metadata}
     metadata |= {key: (metadata.get(key) or {}) | added for key, added in marks.items() if added}
     if annotations := metadata.get("annotations"):
@@ -221,7 +221,7 @@ def _references_to_new_objects(
             yield field
 
 
-def with_answer(
+def with_dry_run_answer(
     write: Write,
     question: DryRunQuestion,
     answer: DryRunAnswer,
@@ -236,11 +236,11 @@ def with_answer(
     result = DryRunResult(warnings=reply.warnings)
 
     # If kschedx's own model refuses the pod for the same reason, the server only confirms that.
-    pod_reply = reply if isinstance(write.new, Pod) else answer.of_pod
+    pod_reply = reply if isinstance(write.new, Pod) else answer.pod_reply
     codes = replayed_codes(pod_reply) if pod_reply else frozenset()
     admission_before, admission_now = admissions
-    was_replayed = is_replayed(codes, write.new, admission_before)
-    is_confirmed = is_replayed(codes, write.new, admission_now)
+    was_replayed = replay_reproduces_refusal(codes, write.new, admission_before)
+    is_confirmed = replay_reproduces_refusal(codes, write.new, admission_now)
     if pod_reply and is_confirmed:
         result = replace(result, confirmation=_describe_failure(pod_reply))
         if pod_reply is reply:
@@ -272,7 +272,7 @@ def _is_about_variable(reply: Reply, document: Value) -> bool:
     """Return whether the server's message quotes a variable in the document, such as ${TAG}."""
     if document.get("kind") == "Secret":  # The server does not quote the values of a Secret.
         return bool(placeholders_in(document))
-    return any(reply.says(re.escape(variable)) for variable in placeholders_in(document))
+    return any(reply.message_matches(re.escape(variable)) for variable in placeholders_in(document))
 
 
 def result_for_next_pod(
@@ -291,11 +291,13 @@ def _with_pod_result(
     result: DryRunResult, question: DryRunQuestion, answer: DryRunAnswer, earlier: EarlierSteps
 ) -> DryRunResult:
     """Return `result` with the outcome of the dry run for the workload's pod."""
-    if (reply := answer.of_pod) is None or reply.succeeds:
+    if (reply := answer.pod_reply) is None or reply.succeeds:
         return replace(result, pod=answer.pod)
-    if reply.says(OF_QUOTA):
+    if reply.message_matches(REFUSED_BY_QUOTA):
         return result  # Only the simulation knows which old pods go first and free their quota.
-    if reply.says("cannot create resource"):  # The user lacks a right that the controller has.
+    if reply.message_matches(
+        "cannot create resource"
+    ):  # The user lacks a right that the controller has.
         return replace(result, doubt="you may not create the pod that would show its admission")
     earlier = replace(earlier, has_changed_object=False)  # no earlier step has made this pod
     refusal, doubt = _interpret_failure(
@@ -322,19 +324,19 @@ def _interpret_failure(
         return "", reply.message
     quoted = f'"{reply.message}"'
     # The server reports a wrong field in a server-side apply as its own error, but it is a refusal.
-    is_server_fault = reply.is_fault and not reply.says("failed to create typed")
-    if is_server_fault or reply.says("does not support dry run"):
+    is_server_fault = reply.is_server_fault and not reply.message_matches("failed to create typed")
+    if is_server_fault or reply.message_matches("does not support dry run"):
         return "", f"it answers {quoted}"
-    if earlier.remove(reply, name):
+    if earlier.resolve_refusal(reply, name):
         return "", ""
-    if earlier.may_remove(reply, name):
+    if earlier.may_resolve_refusal(reply, name):
         return "", f"without the earlier steps, it answers {quoted}"
     if question.lacking and name.kind == "Pod":
         return "", (
             f"its pod was tried without the {question.lacking[0]} that does not exist yet, "
             f"and got {quoted}"
         )
-    if reply.says("^Apply failed with") and not question.knows_tool:
+    if reply.message_matches("^Apply failed with") and not question.knows_tool:
         return "", f"if your tool applies as {question.manager} without force, it answers {quoted}"
     return _describe_failure(reply), ""
 
@@ -349,8 +351,8 @@ def with_real_pod(item: W, result: DryRunResult) -> W:
     The simulation then refuses the workload's new pods, or changes them, as the real server did.
     """
     if result.pod_refusal:
-        return item.with_template_annotation(INVALID_POD, result.pod_refusal)
+        return item.with_template_annotation(INVALID_POD_ANNOTATION, result.pod_refusal)
     if result.pod is None:
         return item
     real = RealPod(PodTemplate(spec=item.template.spec), result.pod)
-    return item.with_template_annotation(REAL_POD, json.dumps(as_document(real)))
+    return item.with_template_annotation(REAL_POD_ANNOTATION, json.dumps(as_document(real)))

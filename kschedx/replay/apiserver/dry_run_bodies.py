@@ -17,7 +17,7 @@ from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED, FieldOwn
 from kschedx.model.snapshot.admission.requirements import DATA_FIELDS
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import decode_annotation
-from kschedx.replay.apiserver.apply import ManifestToApply, Method
+from kschedx.replay.apiserver.apply import ManifestToApply, WriteMethod
 from kschedx.replay.apiserver.documents import containers_in, metadata_of
 from kschedx.replay.apiserver.dry_run import DryRunQuestion
 
@@ -45,7 +45,7 @@ def merge_patch_for(question: DryRunQuestion, live: Value) -> Value:
         live=live,
         last=last,
         owners=FieldOwners(),
-        method=Method(tool=KUBECTL, server_side=False),
+        method=WriteMethod(tool=KUBECTL, server_side=False),
         kind=None,
         is_whole=True,
     )
@@ -61,7 +61,7 @@ def _merge_patch(old: Any, new: Any) -> Any:
     return {key: _merge_patch(old.get(key), new.get(key)) for key in changed}
 
 
-def trial_object(question: DryRunQuestion) -> Value:
+def dry_run_object(question: DryRunQuestion) -> Value:
     """Return the object to send. For a Pod, references to still missing objects are left out."""
     document = question.document
     if document.get("kind") != "Pod":
@@ -77,7 +77,7 @@ def _without_lacking(spec: Value, question: DryRunQuestion) -> Value:
     return {key: value for key, value in spec.items() if key not in dropped}
 
 
-def trial_pod(workload: Value, question: DryRunQuestion) -> Value | None:
+def dry_run_pod(workload: Value, question: DryRunQuestion) -> Value | None:
     """Return a pod as the workload's controller would create it; None if it has no template."""
     kind = str(workload.get("kind"))
     name = str(value_at(workload, "metadata.name"))
@@ -118,7 +118,7 @@ def trial_pod(workload: Value, question: DryRunQuestion) -> Value | None:
     return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}
 
 
-def trial_claims(workload: Value, question: DryRunQuestion) -> Iterator[Value]:
+def dry_run_claims(workload: Value, question: DryRunQuestion) -> Iterator[Value]:
     """Yield the claims that a StatefulSet would create for the pod `question.claims_for`."""
     if not question.claims_for:
         return

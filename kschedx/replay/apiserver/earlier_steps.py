@@ -21,7 +21,7 @@ from kschedx.model.cluster.references import ObjectName
 # Patterns for the server's message.
 _REFUSED_BY_RBAC: Final = r"cannot \w+ resource|attempting to grant RBAC"
 _REFUSED_BY_POLICY: Final = r"denied (the )?request|failed calling webhook"
-OF_QUOTA: Final = r"exceeded quota|failed quota"
+REFUSED_BY_QUOTA: Final = r"exceeded quota|failed quota"
 
 # Patterns for steps.
 _ROLE_STEPS: Final = r"(Cluster)?Role(Binding)? .*"
@@ -39,7 +39,7 @@ _POD_AND_CLAIM_ADMISSION_STEPS: Final = r"LimitRange {namespace}/.*|Namespace \S
 _STEPS_THAT_END_REFUSAL: Final = {
     r"already exists": r"deleted {kind} {namespace}/({name})?",
     r"provided \w+ is already allocated": r"{kind} .*",
-    OF_QUOTA: r"(deleted {kind}|ResourceQuota) {namespace}/.*",
+    REFUSED_BY_QUOTA: r"(deleted {kind}|ResourceQuota) {namespace}/.*",
     r"is invalid|unknown field|not declared in schema|has no kind": r"{definition} .*",
     r"[Rr]ole.* not found": r"(Cluster)?Role .*",
 }
@@ -60,23 +60,25 @@ class EarlierSteps(Record):
     ends_refusal: bool = False
     """Whether kschedx's own model refuses the request without the steps, but not after them."""
 
-    def remove(self, reply: Reply, name: ObjectName) -> bool:
+    def resolve_refusal(self, reply: Reply, name: ObjectName) -> bool:
         """Return whether the steps take away the reason for which the server refuses an object."""
-        if reply.says(_REFUSED_BY_RBAC) or reply.says(_REFUSED_BY_POLICY):
+        if reply.message_matches(_REFUSED_BY_RBAC) or reply.message_matches(_REFUSED_BY_POLICY):
             return False  # These are not simulated, so it cannot be known that they would pass.
         patterns = (
-            step for refusal, step in _STEPS_THAT_END_REFUSAL.items() if reply.says(refusal)
+            step
+            for refusal, step in _STEPS_THAT_END_REFUSAL.items()
+            if reply.message_matches(refusal)
         )
         return self.ends_refusal or self._any_step_matches(patterns, name)
 
-    def may_remove(self, reply: Reply, name: ObjectName) -> bool:
+    def may_resolve_refusal(self, reply: Reply, name: ObjectName) -> bool:
         """Return whether the steps have written anything that the refusal may depend on."""
-        if reply.says(_REFUSED_BY_RBAC):
+        if reply.message_matches(_REFUSED_BY_RBAC):
             return self._any_step_matches([_ROLE_STEPS], name)
-        patterns = [_POLICY_STEPS if reply.says(_REFUSED_BY_POLICY) else _MUTATOR_STEPS]
+        patterns = [_POLICY_STEPS if reply.message_matches(_REFUSED_BY_POLICY) else _MUTATOR_STEPS]
         if name.kind in ("Pod", "PersistentVolumeClaim"):
             patterns.append(_POD_AND_CLAIM_ADMISSION_STEPS)
-        if reply.says(OF_QUOTA):  # Other objects of the kind use the same quota.
+        if reply.message_matches(REFUSED_BY_QUOTA):  # Other objects of the kind use the same quota.
             patterns.append("{kind} {namespace}/.*")
         return (
             self.has_changed_object
@@ -89,7 +91,7 @@ class EarlierSteps(Record):
         other_kinds = {written.kind for written in self.written} - {name.kind}
         for kind in other_kinds:
             for spelling in kind_spellings(kind.partition(".")[0]):
-                if reply.says(rf"(?i)\b{re.escape(spelling)}\b"):
+                if reply.message_matches(rf"(?i)\b{re.escape(spelling)}\b"):
                     return True
         return False
 

@@ -15,10 +15,10 @@ from typing import Any, Final, NamedTuple
 from kschedx.base.similar import likely_intended_name
 from kschedx.base.words import join_all
 from kschedx.model.api.numbers import MAX_INT32
-from kschedx.model.api.quantity import is_quantity, with_number
+from kschedx.model.api.quantity import bare_suffix_as_zero, is_quantity
 from kschedx.model.api.schema import ANY, Schema, Value, is_base64, schema_of
 from kschedx.model.api.validation import format_path
-from kschedx.model.snapshot.admission.field_sets import identity
+from kschedx.model.snapshot.admission.field_sets import merge_key_values
 from kschedx.replay.apiserver.rules import RuleViolation, Steps
 
 _METADATA: Final = schema_of("v1", "Pod").of("metadata")
@@ -61,7 +61,7 @@ class SchemaCheck:
     def __init__(self, document: Value, schema: Schema) -> None:
         self.unknown: list[RuleViolation] = []
         """The fields that the schema lacks."""
-        self.wrong: list[RuleViolation] = []
+        self.wrong_types: list[RuleViolation] = []
         """The values whose type is not the one in the schema."""
         self.repeated: list[RuleViolation] = []
         """The list items that have the same merge key, such as the name, as a later item."""
@@ -93,11 +93,14 @@ class SchemaCheck:
                 path,
                 f"{why}, and probably belongs in {format_path(place)}",
                 key,
-                meant=(*place, key),
+                intended_steps=(*place, key),
             )
         if name := likely_intended_name(key, schema.fields):
             return RuleViolation(
-                path, f"{why}, and {name} was probably meant", key, meant=(*path[:-1], name)
+                path,
+                f"{why}, and {name} was probably meant",
+                key,
+                intended_steps=(*path[:-1], name),
             )
         return RuleViolation(path, why, key)
 
@@ -106,11 +109,11 @@ class SchemaCheck:
         if value is None or schema.type == ANY.type:
             return value
         if schema.type == "quantity":
-            value = with_number(value)
+            value = bare_suffix_as_zero(value)
         if why := _describe_wrong_type(value, schema):
-            # A `meant` that equals the value's own path says that only its quotes are wrong.
+            # If `intended_steps` is the value's own path, only the value's quotes are wrong.
             meant = steps if why.endswith(" quotes") else ()
-            self.wrong.append(RuleViolation(steps, why, value, meant=meant))
+            self.wrong_types.append(RuleViolation(steps, why, value, intended_steps=meant))
             # A string that is not base64 is still a string, so the later checks can handle it.
             return value if schema.type == "byte" and isinstance(value, str) else None
         if schema.is_list:
@@ -131,7 +134,7 @@ def _repeated_items(items: list[Any], schema: Schema, steps: Steps) -> Iterator[
     is_merged = schema.keys or "merge" in schema.options
     if not is_merged:
         return
-    keys = [identity(item, schema.keys) for item in items]
+    keys = [merge_key_values(item, schema.keys) for item in items]
     last_index_by_key = {key: index for index, key in enumerate(keys)}
     for index, key in reversed(list(enumerate(keys))):
         last_index = last_index_by_key[key]

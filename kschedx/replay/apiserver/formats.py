@@ -19,7 +19,7 @@ from kschedx.model.api.label_syntax import label_key_error, label_value_error
 class StringFormat(Record):
     """A format that a string must have."""
 
-    words: str
+    description: str
     """The description of the format, which follows "must be" in a refusal."""
     accepts: Callable[[str], object]
     """A function whose result is truthy if a string has the format."""
@@ -49,12 +49,12 @@ SERVICE_NAME: Final = _regex_format(
 DNS_SUBDOMAIN: Final = _regex_format(
     f"lower-case letters, digits, - and . {_ALPHANUMERIC_ENDS}", _DOMAIN
 )
-NAME_PREFIX: Final = _regex_format(DNS_SUBDOMAIN.words, r"[a-z0-9][-a-z0-9.]*")
+NAME_PREFIX: Final = _regex_format(DNS_SUBDOMAIN.description, r"[a-z0-9][-a-z0-9.]*")
 """Like a DNS subdomain, but it may end with a dash, as a prefix of a name may."""
 HOST: Final = _regex_format(
     "a host name in lower case, which may begin with *.", rf"(?![0-9.]+$)(\*\.)?{_DOMAIN}"
 )
-TLS_HOST: Final = _regex_format(HOST.words, rf"(\*\.)?{_DOMAIN}")
+TLS_HOST: Final = _regex_format(HOST.description, rf"(\*\.)?{_DOMAIN}")
 EXTERNAL_NAME: Final = _regex_format("a host name in lower case", rf"{_DOMAIN}\.?")
 PATH_SEGMENT: Final = _regex_format("a name without / and %", r"(?!\.\.?$)[^/%]*")
 LABEL_KEY: Final = StringFormat(
@@ -62,7 +62,7 @@ LABEL_KEY: Final = StringFormat(
     lambda text: not label_key_error(text),
 )
 ANNOTATION_KEY: Final = StringFormat(
-    LABEL_KEY.words, lambda text: not label_key_error(text.lower())
+    LABEL_KEY.description, lambda text: not label_key_error(text.lower())
 )
 LABEL_VALUE: Final = StringFormat(
     f"at most 63 letters, digits, -, _ and . {_ALPHANUMERIC_ENDS}",
@@ -71,9 +71,11 @@ LABEL_VALUE: Final = StringFormat(
 PORT_NAME: Final = _regex_format(
     "at most 15 lower-case letters, digits and - with at least one letter", _PORT_NAME
 )
-NAMED_PORT: Final = _regex_format(f"a number without quotes, or {PORT_NAME.words}", _PORT_NAME)
+NAMED_PORT: Final = _regex_format(
+    f"a number without quotes, or {PORT_NAME.description}", _PORT_NAME
+)
 PERCENTAGE: Final = _regex_format("a number without quotes, or a percentage such as 25%", "[0-9]+%")
-SHARE: Final = _regex_format(
+PERCENTAGE_UP_TO_100: Final = _regex_format(
     "a number without quotes, or a percentage of at most 100%", "0*([0-9]{1,2}|100)%"
 )
 """A percentage from 0% to 100%."""
@@ -87,7 +89,7 @@ OLD_VARIABLE_NAME: Final = _regex_format(
 """The name of an environment variable up to Kubernetes 1.31."""
 HEADER_NAME: Final = _regex_format("letters, digits and -", "[-A-Za-z0-9]+")
 TRIMMED: Final = StringFormat("without spaces at its ends", lambda text: text == text.strip())
-WITH_GROUP: Final = _regex_format("a group and a version, such as apps/v1", "[^/]+/[^/]*")
+GROUP_AND_VERSION: Final = _regex_format("a group and a version, such as apps/v1", "[^/]+/[^/]*")
 RELATIVE_PATH: Final = _regex_format("a relative path without ..", f"{_NO_DOT_DOT}[^/].*")
 PATH_WITHOUT_PARENT: Final = _regex_format("a path without ..", f"{_NO_DOT_DOT}.*")
 ABSOLUTE_PATH: Final = _regex_format("a path that begins with /", "/.*")
@@ -102,12 +104,12 @@ RESOURCE_FIELD: Final = _regex_format(
     "requests. or limits. followed by cpu, memory, ephemeral-storage or hugepages-SIZE",
     r"(requests|limits)\.(cpu|memory|ephemeral-storage|hugepages-.*)",
 )
-FIELD_OF_VARIABLE: Final = _regex_format(
+ENV_FIELD_PATH: Final = _regex_format(
     "a field such as metadata.name, metadata.namespace, spec.nodeName or status.podIP",
     rf"{_METADATA_FIELD}|spec\.(nodeName|host|serviceAccountName)|status\.(host|pod)IPs?",
 )
 """The `fieldPath` of an environment variable that uses the downward API."""
-FIELD_OF_FILE: Final = _regex_format(
+VOLUME_FIELD_PATH: Final = _regex_format(
     "metadata.name, metadata.namespace, metadata.uid, metadata.labels or metadata.annotations",
     rf"{_METADATA_FIELD}|metadata\.(labels|annotations)",
 )
@@ -163,7 +165,7 @@ def _is_cron_range(text: str, numbers: range, names: list[str]) -> bool:
 
 
 SCHEDULE: Final = StringFormat('a schedule of five parts, such as "0 3 * * *"', _is_schedule)
-NAMES: Final = {
+NAME_FORMATS: Final = {
     "service-name": SERVICE_NAME,
     "dns-label": DNS_LABEL,
     "dns-subdomain": DNS_SUBDOMAIN,

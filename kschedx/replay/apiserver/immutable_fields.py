@@ -22,12 +22,12 @@ from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.allow_list import apply_allow_list
 from kschedx.model.snapshot.custom_resources import value_at
-from kschedx.model.snapshot.kinds import MERGED
-from kschedx.replay.apiserver.claim_sizes import NEW_CLAIM
+from kschedx.model.snapshot.kinds import OTHER_APPLIED_KINDS
+from kschedx.replay.apiserver.claim_sizes import NEW_CLAIM_ADVICE
 from kschedx.replay.apiserver.differences import FieldChange
-from kschedx.replay.apiserver.documents import as_stated, as_stored
+from kschedx.replay.apiserver.documents import typed_without_defaults, with_string_data_encoded
 from kschedx.replay.apiserver.proposal import Proposal
-from kschedx.replay.apiserver.services import NEW_SERVICE
+from kschedx.replay.apiserver.services import NEW_SERVICE_ADVICE
 from kschedx.replay.apiserver.update_rules import UpdateRules, update_rules
 
 _CRD: Final = "CustomResourceDefinition"
@@ -38,12 +38,14 @@ _ADVICE_INSTEAD_OF_DELETION: Final = {
     "PersistentVolume": RefusalAdvice(
         "Add a volume and a claim with other names",
         "deleting this volume can delete its data",
-        or_keep=True,
+        can_keep_old_value=True,
     ),
-    "PersistentVolumeClaim": NEW_CLAIM,
-    "ResourceClaim": RefusalAdvice("Add a claim with another name", or_keep=True),
-    "Service": NEW_SERVICE,
-    "VolumeAttributesClass": RefusalAdvice("Add a class with another name", or_keep=True),
+    "PersistentVolumeClaim": NEW_CLAIM_ADVICE,
+    "ResourceClaim": RefusalAdvice("Add a claim with another name", can_keep_old_value=True),
+    "Service": NEW_SERVICE_ADVICE,
+    "VolumeAttributesClass": RefusalAdvice(
+        "Add a class with another name", can_keep_old_value=True
+    ),
 }
 """The advice for the kinds whose deletion does harm, or waits until nothing uses the object."""
 _CONTAINER_LISTS: Final = (("containers",), ("initContainers",))
@@ -68,7 +70,7 @@ def refused_changes(proposal: Proposal, release: Release) -> Iterator[InvalidFie
     # In reverse order, the first refusal of each field overwrites the later ones.
     first_by_field = {refusal.top_field: refusal for refusal in reversed(refusals)}
     for refusal in first_by_field.values():
-        yield _with_advice(refusal, proposal.named.address)
+        yield _with_advice(refusal, proposal.named.object_name)
 
 
 def _displayed_values(change: FieldChange) -> Iterator[Any]:
@@ -83,8 +85,8 @@ def _refused_against_stored(proposal: Proposal, rules: UpdateRules) -> Iterator[
     """Yield the refused changes between the stored object and its new version."""
     old = proposal.old
     new = proposal.new
-    # Claims and Services, the kinds in `MERGED`, have their own rules in claims.py and services.py.
-    if isinstance(new, MERGED) or not proposal.is_stored:
+    # Claims and Services (`OTHER_APPLIED_KINDS`) have their own rules in claims.py and services.py.
+    if isinstance(new, OTHER_APPLIED_KINDS) or not proposal.is_stored:
         return
     before = proposal.before or {}
     after = proposal.after
@@ -114,16 +116,20 @@ def _refused_against_last_manifest(proposal: Proposal, rules: UpdateRules) -> It
     last = proposal.last
     manifest = proposal.manifest
     new = proposal.new
-    is_fully_compared = proposal.is_stored and proposal.is_whole and not isinstance(new, MERGED)
+    is_fully_compared = (
+        proposal.is_stored and proposal.is_whole and not isinstance(new, OTHER_APPLIED_KINDS)
+    )
     if last is None or manifest is None or is_fully_compared:
         return
     stored = proposal.before if proposal.is_stored else {}
     # In a claim or a Service, the fields that kschedx's type has are left to the kind's own rules.
     typed_parts: list[Value] = []
-    if isinstance(new, MERGED):
-        typed_parts = [as_document(as_stated(version, type(new))) for version in (last, manifest)]
+    if isinstance(new, OTHER_APPLIED_KINDS):
+        typed_parts = [
+            as_document(typed_without_defaults(version, type(new))) for version in (last, manifest)
+        ]
     new_version = proposal.after if new is None else manifest
-    for change in _refused_between(rules, as_stored(last), new_version):
+    for change in _refused_between(rules, with_string_data_encoded(last), new_version):
         # The cluster may be ahead of the last manifest.
         has_value_already = (
             change.new is not None and _value_at_change(stored, change) == change.new
@@ -139,7 +145,7 @@ def _refused_between(rules: UpdateRules, old: Value, new: Value) -> Iterator[Fie
 
     def comparable(document: Value) -> Any:
         content = {key: value for key, value in document.items() if key != "metadata"}
-        return {"spec": {}} | rules.as_stored(rules.with_rules(content))
+        return {"spec": {}} | rules.as_stored(rules.only_fields_with_rules(content))
 
     return rules.refused_changes(comparable(old), comparable(new))
 
@@ -172,7 +178,7 @@ def _with_advice(refused: InvalidField, name: ObjectName) -> InvalidField:
     remedy = RefusalAdvice(
         f"Delete the {name.kind} before you apply",
         command=kubectl("delete", f"{name.kind.lower()}/{name.name}", *namespace),
-        or_keep=True,
+        can_keep_old_value=True,
     )
     if name.kind in _BINDINGS:
         remedy = replace(remedy, harm="its subjects lack these rights in between")

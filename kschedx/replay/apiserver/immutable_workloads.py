@@ -14,7 +14,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
 from kschedx.model.api.schema import Value
 from kschedx.model.api.served_kinds import kind_with_group
-from kschedx.model.api.validation import RECREATE_IT, InvalidField, RefusalAdvice
+from kschedx.model.api.validation import RECREATE_ADVICE, InvalidField, RefusalAdvice
 from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
@@ -25,10 +25,10 @@ from kschedx.replay.apiserver.differences import FieldChange
 from kschedx.replay.apiserver.proposal import Proposal
 from kschedx.replay.apiserver.update_rules import (
     UpdateRules,
-    changes,
+    find_refused_changes,
     update_rules,
 )
-from kschedx.replay.apiserver.workload_updates import Update
+from kschedx.replay.apiserver.workload_updates import WorkloadUpdate
 
 _STRUCTURAL_KEYS: Final = frozenset(
     {"metadata", "spec", "template", "containers", "initContainers"}
@@ -37,7 +37,7 @@ _STRUCTURAL_KEYS: Final = frozenset(
 
 
 def immutable_in_workload(
-    before: Object, update: Update, server: Release
+    before: Object, update: WorkloadUpdate, server: Release
 ) -> Iterator[InvalidField]:
     """Yield a refusal for each immutable field that `update` changes in the workload `before`."""
     if not (isinstance(before, Workload) and isinstance(update.item, Workload)):
@@ -66,10 +66,12 @@ def immutable_in_workload(
         if change.path[1] != "template":
             first_by_field.setdefault(change.path[1], change)
     for _, change in sorted(first_by_field.items()):
-        yield InvalidField.changed(change.path, change.old, change.new, RECREATE_IT)
+        yield InvalidField.changed(change.path, change.old, change.new, RECREATE_ADVICE)
 
 
-def _refused_changes(before: Workload, update: Update, server: Release) -> Iterator[FieldChange]:
+def _refused_changes(
+    before: Workload, update: WorkloadUpdate, server: Release
+) -> Iterator[FieldChange]:
     """Yield the changes in the spec of a built-in workload that the server refuses."""
     # Most updates change only the template of a kind that rolls it out, and need no table.
     fields = update.fields - ({"template"} if isinstance(before, Rollable) else set())
@@ -81,14 +83,15 @@ def _refused_changes(before: Workload, update: Update, server: Release) -> Itera
         old_completions = before.spec.completions
         new_completions = update.item.spec.completions
         is_indexed = any(
-            spec.get("completionMode") == "Indexed" for spec in (update.stated, *update.specs[0])
+            spec.get("completionMode") == "Indexed"
+            for spec in (update.manifest_spec, *update.compared_specs[0])
         )
         may_change = is_indexed and new_completions == update.item.spec.parallelism
         if old_completions != new_completions and not may_change:
             yield FieldChange(("spec", "completions"), old_completions, new_completions)
     if not fields:
         return
-    for old_spec, new_spec in update.specs:
+    for old_spec, new_spec in update.compared_specs:
         rules = _rules_of(before, server)
         old = rules.as_stored({"spec": _normalized_spec(old_spec)})
         new = rules.as_stored({"spec": _normalized_spec(new_spec)})
@@ -113,13 +116,13 @@ def _field_of_pod(change: FieldChange) -> str:
     return next(names, change.path[-1])
 
 
-def _changes_in_field(name: str, update: Update) -> Iterator[InvalidField]:
+def _changes_in_field(name: str, update: WorkloadUpdate) -> Iterator[InvalidField]:
     """Yield a refusal for every value that changes inside the immutable field `spec.<name>`."""
-    for old_spec, new_spec in update.specs:
+    for old_spec, new_spec in update.compared_specs:
         old = _normalized_spec(old_spec).get(name)
         new = _normalized_spec(new_spec).get(name)
-        for change in changes(old, new, lambda path, action: True, ("spec", name)):
-            yield InvalidField.changed(change.path, change.old, change.new, RECREATE_IT)
+        for change in find_refused_changes(old, new, lambda path, action: True, ("spec", name)):
+            yield InvalidField.changed(change.path, change.old, change.new, RECREATE_ADVICE)
 
 
 def immutable_in_pod(proposal: Proposal, release: Release) -> Iterator[InvalidField]:

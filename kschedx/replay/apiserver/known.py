@@ -11,21 +11,21 @@ from typing import NamedTuple
 
 from kschedx.base.record import replace
 from kschedx.model.api.core import Namespace
-from kschedx.model.api.json_patch import as_document, operations, patched
+from kschedx.model.api.json_patch import as_document, diff_documents, patched_document
 from kschedx.model.api.meta import Object
 from kschedx.model.api.release import Release
 from kschedx.model.api.schema import Value
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import KUBECTL, DeployTool
-from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED, FieldOwners, owners_in
+from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED, FieldOwners, field_owners_in
 from kschedx.model.snapshot.files.convert import WrongTypeError
-from kschedx.model.snapshot.kinds import APPLIED, BY_TYPE
+from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS, BY_TYPE
 from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation
-from kschedx.replay.apiserver.documents import as_typed, metadata_of
-from kschedx.replay.apiserver.named import Named
+from kschedx.replay.apiserver.documents import metadata_of, typed_with_defaults
+from kschedx.replay.apiserver.named import RequestedObject
 
 
-class Known(NamedTuple):
+class KnownDocument(NamedTuple):
     """An object as plain JSON values, with as many of its fields as are known."""
 
     document: Value
@@ -39,7 +39,7 @@ class KnownObjects:
     def __init__(self, first: Snapshot, release: Release) -> None:
         self._first = first
         self._release = release
-        self._written: dict[ObjectName, Known | None] = {}
+        self._written: dict[ObjectName, KnownDocument | None] = {}
         """The objects that requests have written. None stands for a deleted object."""
         self._learned: dict[ObjectName, Value] = {}
         """The objects that were passed to `learn`. They take precedence over the snapshot."""
@@ -53,18 +53,18 @@ class KnownObjects:
         other._last_manifests = dict(self._last_manifests)
         return other
 
-    def learn(self, named: Named) -> None:
+    def learn(self, named: RequestedObject) -> None:
         """Record `named.manifest` as the object that the cluster had before all requests."""
-        self._learned[named.address] = dict(named.manifest or {})
+        self._learned[named.object_name] = dict(named.manifest or {})
 
     def was_written(self, name: ObjectName) -> bool:
         """Return whether a simulated request has written or deleted the object."""
         return name in self._written
 
-    def store(self, name: ObjectName, known: Known) -> None:
+    def store(self, name: ObjectName, known: KnownDocument) -> None:
         self._written[name] = known
 
-    def remember(self, name: ObjectName, tool: DeployTool | None, manifest: Value) -> None:
+    def remember_manifest(self, name: ObjectName, tool: DeployTool | None, manifest: Value) -> None:
         """Record `manifest` as the one that `tool` has applied last for an object."""
         self._last_manifests[name] = {
             **self._last_manifests.get(name, {}),
@@ -96,14 +96,14 @@ class KnownObjects:
         """Return the names of the known objects of a kind that snapshots do not hold."""
         return sorted(name for name in self._names if name.kind == kind)
 
-    def of_unread(self, name: ObjectName) -> Known | None:
+    def document_of_untyped(self, name: ObjectName) -> KnownDocument | None:
         """Return an object of a kind that snapshots do not hold; None if it is not known."""
         if name in self._written:
             return self._written[name]
         document = self._learned.get(name) or self._first.unread_object(*name.parts)
-        return None if document is None else Known(document)
+        return None if document is None else KnownDocument(document)
 
-    def of_item(self, item: Object) -> Known:
+    def document_of(self, item: Object) -> KnownDocument:
         """Return a typed object as plain values, in the API version that kubectl prefers."""
         kind = BY_TYPE[type(item)]
         name = ObjectName.of(item)
@@ -111,45 +111,49 @@ class KnownObjects:
         known = self._written.get(name)
         if name not in self._written:
             original = self._learned.get(name) or self._first.original(item)
-            known = None if original is None else Known(type_meta | original)
+            known = None if original is None else KnownDocument(type_meta | original)
         if known is None:
-            return self.in_part(item)
-        if isinstance(item, APPLIED):
+            return self.partial_document_of(item)
+        if isinstance(item, APPLIED_WORKLOADS):
             # All versions of a built-in workload are taken to have the same fields.
-            return known if kind.custom else Known(known.document | type_meta, known.is_whole)
+            return (
+                known if kind.custom else KnownDocument(known.document | type_meta, known.is_whole)
+            )
         if kind.custom or known.document["apiVersion"] == kind.api_version:
-            return self._with_later_changes(known, item) or self.in_part(item)
-        return self.in_part(item)
+            return self._with_later_changes(known, item) or self.partial_document_of(item)
+        return self.partial_document_of(item)
 
-    def in_part(self, item: Object) -> Known:
+    def partial_document_of(self, item: Object) -> KnownDocument:
         """Return a typed object as plain values, with only the fields that its type has."""
         kind = BY_TYPE[type(item)]
         type_meta = {"apiVersion": kind.api_version, "kind": kind.kind}
-        return Known(type_meta | as_document(item), is_whole=False)
+        return KnownDocument(type_meta | as_document(item), is_whole=False)
 
-    def _with_later_changes(self, known: Known, item: Object) -> Known | None:
+    def _with_later_changes(self, known: KnownDocument, item: Object) -> KnownDocument | None:
         """Bring a known document up to date with the typed `item`; None if that is not possible.
 
         Simulated controllers and fixes change only the typed object, as when they bind a claim.
         """
         try:
-            earlier_item = as_typed(known.document, type(item), self._release)
+            earlier_item = typed_with_defaults(known.document, type(item), self._release)
         except WrongTypeError:
             return None
-        document = patched(known.document, operations(as_document(earlier_item), as_document(item)))
-        return None if document is None else Known(document, known.is_whole)
+        document = patched_document(
+            known.document, diff_documents(as_document(earlier_item), as_document(item))
+        )
+        return None if document is None else KnownDocument(document, known.is_whole)
 
-    def owners(self, name: ObjectName, item: Object | None, known: Known) -> FieldOwners:
+    def owners(self, name: ObjectName, item: Object | None, known: KnownDocument) -> FieldOwners:
         """Return which tool has applied an object, and who owns which of its fields."""
         item = item or metadata_of(known.document)
-        owners = owners_in(item, known.document if known.is_whole else None)
+        owners = field_owners_in(item, known.document if known.is_whole else None)
         if name in self._last_manifests and owners.own is not None:
             # After a simulated apply, its manifest shows the tool's fields, and `own` is outdated.
             return replace(owners, own={}, with_defaults=False)
         return owners
 
     def last_manifest(
-        self, name: ObjectName, known: Known, tool: DeployTool | None, owners: FieldOwners
+        self, name: ObjectName, known: KnownDocument, tool: DeployTool | None, owners: FieldOwners
     ) -> Value | None:
         """Return the manifest that a tool has applied last for an object; None if it is unknown."""
         if applied := self._last_manifests.get(name, {}).get(tool.manager if tool else ""):

@@ -13,7 +13,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.release import OLDEST, Release, is_older
+from kschedx.model.api.release import OLDEST_MINOR, Release, is_older
 from kschedx.model.api.schema import Value
 from kschedx.model.api.validation import InvalidField, ValidationFault, format_path
 from kschedx.model.cluster.ownership import templates_of
@@ -40,7 +40,11 @@ def invalid_label_keys(proposal: Proposal, release: Release) -> list[InvalidFiel
     """Return the label keys for which the server refuses an object, or its new pods."""
     old = proposal.old
     new = proposal.new
-    if new is None or BY_TYPE[type(new)].custom or is_older(release.instead_of, OLDEST):
+    if (
+        new is None
+        or BY_TYPE[type(new)].custom
+        or is_older(release.unsupported_version, OLDEST_MINOR)
+    ):
         return []
     if isinstance(new, Pod) and old is not None:  # The server has merged its keys already.
         return []

@@ -24,8 +24,8 @@ from kschedx.model.snapshot.admission.field_sets import (
     ITSELF,
     Fields,
     fields_of,
-    identity,
-    paired_parts,
+    merge_key_values,
+    paired_children,
 )
 
 _EMPTY_VALUES: Final = {"{}string": "", "{}quantity": "0"}
@@ -57,14 +57,14 @@ def merge_manifest(new: Any, live: Any, schema: Schema, *, client_side: bool) ->
             merged = {**stored, **merged}
         return {key: value for key, value in merged.items() if value is not None}
     if not (isinstance(new, list) and isinstance(live, list)):
-        return without_idle_nulls(new, None, schema) if client_side else new
+        return without_ignored_nulls(new, None, schema) if client_side else new
     if schema.merges_items(client_side=client_side):
         return _merge_keyed_list(new, live, schema, client_side=client_side)
     # A list without merge keys is replaced, unless it is merged as a set, like `finalizers`.
     return _merge_as_set(new, live) if "merge" in schema.options else new
 
 
-def without_idle_nulls(new: Any, live: Any, schema: Schema) -> Any:
+def without_ignored_nulls(new: Any, live: Any, schema: Schema) -> Any:
     """Return a manifest's value without the nulls that a client-side apply ignores.
 
     A null is ignored if it has nothing to remove. But what goes into a stored list, as a new item
@@ -73,17 +73,17 @@ def without_idle_nulls(new: Any, live: Any, schema: Schema) -> Any:
     if isinstance(new, dict):
         stored = live if isinstance(live, dict) else {}
         return {
-            key: without_idle_nulls(value, stored.get(key), schema.of(key))
+            key: without_ignored_nulls(value, stored.get(key), schema.of(key))
             for key, value in new.items()
             if value is not None or key in stored
         }
     if not isinstance(new, list):
         return new
     if not isinstance(live, list):
-        return [without_idle_nulls(item, None, schema.item) for item in new]
+        return [without_ignored_nulls(item, None, schema.item) for item in new]
     stored_items = by_merge_key(live, schema) if schema.merges_items(client_side=True) else {}
     return [
-        without_idle_nulls(item, stored_items[key], schema.item) if key in stored_items else item
+        without_ignored_nulls(item, stored_items[key], schema.item) if key in stored_items else item
         for key, item in by_merge_key(new, schema).items()
     ]
 
@@ -182,7 +182,7 @@ def by_merge_key(items: Iterable[Any], schema: Schema) -> dict[tuple[str, ...], 
     seen: Counter[tuple[str, ...]] = Counter()
     keyed = {}
     for item in items:
-        key = identity(item, schema.keys)
+        key = merge_key_values(item, schema.keys)
         seen[key] += 1
         keyed[*key, str(seen[key])] = item
     return keyed
@@ -197,7 +197,7 @@ def remove_dropped_fields(
     manager also owns it (`others`). A map that `new` sets to null loses only the keys in `owned`.
     """
     kept = []
-    for key, live_part, new_part in paired_parts(owned, live, new):
+    for key, live_part, new_part in paired_children(owned, live, new):
         if key not in owned:
             kept.append((key, live_part))
             continue
@@ -224,18 +224,18 @@ def _schema_of_part(schema: Schema, key: str) -> Schema:
     return schema.of(key[2:]) if key.startswith("f:") else schema.item
 
 
-def with_keys_of_maps(fields: Fields, live: Any, schema: Schema) -> Fields:
+def expand_atomic_maps(fields: Fields, live: Any, schema: Schema) -> Fields:
     """Expand the atomic maps in `fields`, such as nodeSelector, into their individual keys.
 
     managedFields lists such a map as a whole, but a client-side apply removes single keys.
     """
     expanded = dict(fields)
-    for key, part, _ in paired_parts(fields, live):
+    for key, part, _ in paired_children(fields, live):
         part_schema = _schema_of_part(schema, key)
         if key in fields and "atomic" in part_schema.options:
             expanded[key] = fields_of(part, part_schema)
         elif key in fields:
-            expanded[key] = with_keys_of_maps(fields[key], part, part_schema)
+            expanded[key] = expand_atomic_maps(fields[key], part, part_schema)
     return expanded
 
 
@@ -246,7 +246,7 @@ def overwritten_fields(
 
     `live` holds the stored values, and `new` holds the values in the manifest.
     """
-    for key, live_part, new_part in paired_parts(fields, live, new):
+    for key, live_part, new_part in paired_children(fields, live, new):
         name = key.removeprefix("f:")
         is_in_manifest = new_part is not None or (isinstance(new, dict) and name in new)
         if key not in fields or not is_in_manifest:
@@ -257,11 +257,11 @@ def overwritten_fields(
         has_owned_items = isinstance(live_part, list) and fields[key]
         if _is_merged_by_parts(live_part, part_schema) or has_owned_items:
             yield from overwritten_fields(fields[key], live_part, new_part, part_schema, part_path)
-        elif differs(live_part, new_part):
+        elif values_differ(live_part, new_part):
             yield ".".join(part_path)
 
 
-def differs(live: Any, new: Any) -> bool:
+def values_differ(live: Any, new: Any) -> bool:
     """Return whether two values differ. Quantities are compared by their amount."""
     if all(isinstance(value, str | int | float) and is_quantity(value) for value in (live, new)):
         return to_nano(live) != to_nano(new)

@@ -1,4 +1,4 @@
-"""`Named`: the object that a request to the simulated API server is about.
+"""`RequestedObject`: the object that a request to the simulated API server is about.
 
 A command such as `kubectl delete deploy/web` or `kubectl apply -f web.yaml` can name an object of
 any kind. A snapshot of the cluster holds only the kinds that kschedx has a Python type for, each
@@ -10,7 +10,7 @@ from typing import Any, NamedTuple, Self
 
 from kschedx.base.record import Record, replace
 from kschedx.model.api.meta import Object
-from kschedx.model.api.release import NEWEST
+from kschedx.model.api.release import NEWEST_MINOR
 from kschedx.model.api.schema import Schema, schema_of
 from kschedx.model.api.served_kinds import best_version, is_namespaced, served_kinds
 from kschedx.model.cluster.references import ObjectName
@@ -37,7 +37,7 @@ class OtherKind(Record):
         return is_namespaced(self.name)
 
 
-def kind_in(api_version: str, kind: str) -> Kind | OtherKind:
+def kind_of_manifest(api_version: str, kind: str) -> Kind | OtherKind:
     """Return the kind for the `apiVersion` and `kind` of a manifest."""
     other = OtherKind(name_of_kind(api_version, kind), is_custom(api_version))
     return kind_of(api_version, kind) or other
@@ -52,7 +52,7 @@ class ManifestFile(NamedTuple):
     """The line on which the manifest's YAML document begins."""
 
 
-class Named(Record):
+class RequestedObject(Record):
     """One object that a command names, or all objects of a kind that its selectors match."""
 
     kind: Kind | OtherKind
@@ -66,7 +66,7 @@ class Named(Record):
 
     def __repr__(self) -> str:
         """Show no manifest, which may hold secrets."""
-        return str(self.address)
+        return str(self.object_name)
 
     @classmethod
     def of(cls, item: Object) -> Self:
@@ -77,7 +77,7 @@ class Named(Record):
         return replace(self, namespace=self.namespace or default)
 
     @property
-    def address(self) -> ObjectName:
+    def object_name(self) -> ObjectName:
         """The object's kind, namespace and name. A cluster-scoped kind gets no namespace."""
         return ObjectName(self.kind.name, self.namespace if self.kind.namespaced else "", self.name)
 
@@ -95,7 +95,7 @@ class Named(Record):
         kind = self.kind
         if isinstance(kind, Kind):
             return schema_of(kind.api_version, kind.kind)
-        return schema_of(best_version(kind.name, NEWEST), kind.name)
+        return schema_of(best_version(kind.name, NEWEST_MINOR), kind.name)
 
     @property
     def type(self) -> type[Object] | None:
@@ -104,5 +104,5 @@ class Named(Record):
         if not isinstance(kind, Kind):
             return None
         # Of some kinds, such as ConfigMap, snapshots hold only the objects with certain names.
-        is_in_snapshots = not kind.only or self.name in kind.only
+        is_in_snapshots = not kind.only_names or self.name in kind.only_names
         return kind.type if is_in_snapshots else None

@@ -12,7 +12,7 @@ import copy
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from kschedx.model.api.json_patch import patched, unescape_key
+from kschedx.model.api.json_patch import patched_document, unescape_key
 from kschedx.model.api.schema import Schema
 from kschedx.replay.apiserver.merge import merge_strategic
 
@@ -133,7 +133,7 @@ def _apply_operation(live: Any, operation: Mapping[str, Any]) -> Any:
         source = str(operation.get("from"))
         value = _resolve_pointer(live, source)
         if op == "move":
-            live = patched(live, [{"op": "remove", "path": source}])
+            live = patched_document(live, [{"op": "remove", "path": source}])
     parent_path, _, last_key = path.rpartition("/")
     parent = _resolve_pointer(live, parent_path)
     if not isinstance(parent, dict | list):
@@ -150,7 +150,7 @@ def _apply_operation(live: Any, operation: Mapping[str, Any]) -> Any:
     appends = adds and last_key in ("-", str(len(parent)))
     if isinstance(parent, list) and not appends:
         _resolve_pointer(live, path)  # raises PatchError if the list has no such item
-    result = patched(live, [{"op": "add" if adds else op, "path": path, "value": value}])
+    result = patched_document(live, [{"op": "add" if adds else op, "path": path, "value": value}])
     if result is None:
         raise _missing_path_error(path)
     return result

@@ -17,7 +17,7 @@ from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.other_objects import is_custom
 from kschedx.model.snapshot.snapshot import decode_annotation
 from kschedx.replay.apiserver.documents import metadata_of
-from kschedx.replay.apiserver.named import Named
+from kschedx.replay.apiserver.named import RequestedObject
 
 _RESOURCE_VERSION: Final = "metadata.resourceVersion"
 _UID: Final = "metadata.uid"
@@ -71,13 +71,13 @@ def _superfluous_field(field: str, why: str) -> InvalidField:
     return InvalidField(field, why, path=path, fault=ValidationFault.VALUE, is_superfluous=True)
 
 
-def dropped_version(named: Named, stored: Value) -> Iterator[InvalidField]:
+def dropped_resource_version(named: RequestedObject, stored: Value) -> Iterator[InvalidField]:
     """Yield the refusal of a client-side apply that would remove the resourceVersion.
 
     This happens if the last applied manifest had that field and the new one does not: kubectl's
     patch then sets it to null, which some kinds do not allow.
     """
-    name = named.address
+    name = named.object_name
     if not _needs_version(stored):
         return
     last_manifest = decode_annotation(metadata_of(stored), LAST_APPLIED, dict)

@@ -17,25 +17,29 @@ from kschedx.model.api.workloads.workload import runs_to_completion
 from kschedx.model.snapshot.admission.pod_security import template_in
 from kschedx.model.snapshot.admission.unread_fields import (
     volumes_in,
-    with_edited_references,
+    with_edited_unread_fields,
     with_unread_fields,
 )
 from kschedx.model.snapshot.allow_list import apply_allow_list
 from kschedx.model.snapshot.custom_resources import value_at
-from kschedx.model.snapshot.kinds import APPLIED
+from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.apply import Method
-from kschedx.replay.apiserver.differences import NOT_FROM_MANIFESTS, FieldChange, differences
-from kschedx.replay.apiserver.documents import as_stated, as_stored, as_typed
-from kschedx.replay.apiserver.named import Named
-from kschedx.replay.apiserver.workload_updates import Update, update_of, update_of_saved
+from kschedx.replay.apiserver.apply import WriteMethod
+from kschedx.replay.apiserver.differences import ADDED_ANNOTATION_PREFIXES, FieldChange, differences
+from kschedx.replay.apiserver.documents import (
+    typed_with_defaults,
+    typed_without_defaults,
+    with_string_data_encoded,
+)
+from kschedx.replay.apiserver.named import RequestedObject
+from kschedx.replay.apiserver.workload_updates import WorkloadUpdate, update_of, update_of_saved
 from kschedx.replay.apiserver.write import schema_in
 
 
 class Proposal(Record, kw_only=True):
     """A new version of an object, and what is known of the previous version."""
 
-    named: Named
+    named: RequestedObject
     after: Value
     """The object after the request."""
     before: Value | None = None
@@ -53,20 +57,20 @@ class Proposal(Record, kw_only=True):
     """Whether `before` has all fields. A snapshot file has only those that affect scheduling."""
     knows_owners: bool = True
     """Whether it is known which fields the last apply has set."""
-    method: Method = Method()
+    method: WriteMethod = WriteMethod()
     new: Object | None = None
-    """The typed form of `after`, which `typed` sets; None if snapshots do not hold the kind."""
-    update: Update | None = None
-    """What changes in the spec, if the object is an existing workload. `typed` sets this too."""
+    """`after` in typed form, set by `with_typed_object`; None if snapshots do not hold the kind."""
+    update: WorkloadUpdate | None = None
+    """What changes in the spec of an existing workload. `with_typed_object` sets this too."""
 
     def __repr__(self) -> str:
         """Show no value, which may be secret."""
         return f"Proposal({self.named})"
 
     @property
-    def may_fill_in(self) -> bool:
+    def may_replace_variables(self) -> bool:
         """Whether a pipeline may still replace variables in the manifest, such as ${TAG}."""
-        return self.method.may_fill_in
+        return self.method.may_replace_variables
 
     @property
     def manifest(self) -> Value | None:
@@ -85,7 +89,7 @@ class Proposal(Record, kw_only=True):
         has_selector = value_at(self.manifest, "spec.selector") is not None
         return self.update is None or has_selector or runs_to_completion(self.update.item)
 
-    def typed(self, cluster: Snapshot, release: Release) -> Self:
+    def with_typed_object(self, cluster: Snapshot, release: Release) -> Self:
         """Return a copy with `new` and `update` filled in. Raises WrongTypeError."""
         kind = self.named.type
         old = self.old
@@ -93,20 +97,20 @@ class Proposal(Record, kw_only=True):
         if kind is None:
             return self
         if old is None:
-            new = with_unread_fields(as_typed(self.after, kind, release), self.after)
+            new = with_unread_fields(typed_with_defaults(self.after, kind, release), self.after)
             return replace(self, new=new)
-        if isinstance(old, APPLIED):
+        if isinstance(old, APPLIED_WORKLOADS):
             update = self._workload_update(old, cluster, release)
             new = update.item
         else:
             # A request does not change the status.
             status = {"status": old.status} if hasattr(old, "status") else {}
-            new = replace(as_typed(self.after, kind, release), **status)
+            new = replace(typed_with_defaults(self.after, kind, release), **status)
         new = replace(new, metadata=replace(old.metadata, **self._written_metadata(old)))
         updated = replace(self, update=update)
         return replace(updated, new=updated._with_unread_fields(new))
 
-    def _workload_update(self, old: Object, cluster: Snapshot, release: Release) -> Update:
+    def _workload_update(self, old: Object, cluster: Snapshot, release: Release) -> WorkloadUpdate:
         old_spec = _spec_of(self.before) or {}
         new_spec = _spec_of(self.after) or {}
         manifest_spec = _spec_of(self.manifest)
@@ -117,15 +121,17 @@ class Proposal(Record, kw_only=True):
 
     def _written_metadata(self, old: Object) -> dict[str, object]:
         """Return the metadata that the request can change, by the field names of `ObjectMeta`."""
-        written = as_stated({"metadata": self.after.get("metadata") or {}}, Object).metadata
+        written = typed_without_defaults(
+            {"metadata": self.after.get("metadata") or {}}, Object
+        ).metadata
         annotations = {
             key: text
             for key, text in written.annotations.items()
-            if not key.startswith(NOT_FROM_MANIFESTS)
+            if not key.startswith(ADDED_ANNOTATION_PREFIXES)
         }
         # The annotations that kschedx and kubectl have added are kept from the stored object.
         for key, text in old.metadata.annotations.items():
-            if key.startswith(NOT_FROM_MANIFESTS):
+            if key.startswith(ADDED_ANNOTATION_PREFIXES):
                 annotations[key] = text
         return {
             "labels": written.labels,
@@ -142,10 +148,10 @@ class Proposal(Record, kw_only=True):
         if self.manifest is not None:
             mounted = None if self.has_all_fields else volumes_in(new, self.before)
             return with_unread_fields(new, self.manifest, mounted)
-        return with_edited_references(new, self.before or {}, self.after)
+        return with_edited_unread_fields(new, self.before or {}, self.after)
 
     @property
-    def is_compared(self) -> bool:
+    def is_fully_compared(self) -> bool:
         """Whether `changes` has every field that differs from the stored object."""
         # For a partly known object, the last manifest shows the other fields. An edit changes only
         # the fields that it sets.
@@ -155,13 +161,16 @@ class Proposal(Record, kw_only=True):
     def changes(self) -> tuple[FieldChange, ...]:
         """Return the fields that the request changes.
 
-        If `is_compared` is false, these are the fields that may change, as far as that can be seen.
+        If `is_fully_compared` is false, these are the fields that may change, as far as that can be
+        seen.
         """
         schema = schema_in(self.after)
         manifest = self.manifest
         manifest_changes = None
         if self.last is not None and manifest is not None:
-            manifest_changes = differences(as_stored(self.last), as_stored(manifest), schema)
+            manifest_changes = differences(
+                with_string_data_encoded(self.last), with_string_data_encoded(manifest), schema
+            )
 
         if self.is_whole or manifest is None or (manifest_changes is None and self.update is None):
             changes = differences(self.before, self.after, schema)

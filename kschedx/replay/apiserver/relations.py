@@ -43,7 +43,7 @@ def _containers(pod_spec: Any) -> Iterator[tuple[Steps, Value]]:
             yield (list_name, index), container
 
 
-def container_names(pod_spec: Value) -> Iterator[RuleViolation]:
+def check_container_names(pod_spec: Value) -> Iterator[RuleViolation]:
     """Check that the names of a pod's containers and init containers are unique."""
     seen = set()
     for steps, container in _containers(pod_spec):
@@ -52,7 +52,7 @@ def container_names(pod_spec: Value) -> Iterator[RuleViolation]:
         seen.add(name)
 
 
-def init_containers(pod_spec: Value) -> Iterator[RuleViolation]:
+def check_init_containers(pod_spec: Value) -> Iterator[RuleViolation]:
     """Check that an init container has probes and hooks only if it is a sidecar."""
     for index, container in _items(pod_spec, "initContainers"):
         if container.get("restartPolicy"):
@@ -63,12 +63,12 @@ def init_containers(pod_spec: Value) -> Iterator[RuleViolation]:
                 yield RuleViolation(("initContainers", index, name), why)
 
 
-def mounts_of_pod(pod: Value) -> Iterator[RuleViolation]:
+def check_pod_mounts(pod: Value) -> Iterator[RuleViolation]:
     """Check that each volume mount of a Pod names one of its volumes."""
     return _mounts_without_volume(pod.get("spec"), ("spec",), [])
 
 
-def mounts_of_template(spec: Value) -> Iterator[RuleViolation]:
+def check_template_mounts(spec: Value) -> Iterator[RuleViolation]:
     """Check that each volume mount in a workload's spec names a volume or a claim template."""
     claim_templates = _items(spec, "volumeClaimTemplates")
     claim_names = [value_at(template, "metadata.name") for _, template in claim_templates]
@@ -93,7 +93,7 @@ def _mounts_without_volume(
             yield RuleViolation(path, why, (name, valid_names), is_absence=True)
 
 
-def mount_propagation(container: Value) -> Iterator[RuleViolation]:
+def check_mount_propagation(container: Value) -> Iterator[RuleViolation]:
     """Check that only a privileged container has a mount with Bidirectional propagation."""
     for index, mount in _items(container, "volumeMounts"):
         is_bidirectional = mount.get("mountPropagation") == "Bidirectional"
@@ -102,7 +102,7 @@ def mount_propagation(container: Value) -> Iterator[RuleViolation]:
             yield RuleViolation(("volumeMounts", index, "mountPropagation"), why, is_absence=True)
 
 
-def apparmor_containers(pod: Value) -> Iterator[RuleViolation]:
+def check_apparmor_annotations(pod: Value) -> Iterator[RuleViolation]:
     """Check that each AppArmor annotation of a pod or a template names one of its containers."""
     names = [container.get("name") for _, container in _containers(pod.get("spec"))]
     names += (container.get("name") for _, container in _items(pod, "spec.ephemeralContainers"))
@@ -114,7 +114,7 @@ def apparmor_containers(pod: Value) -> Iterator[RuleViolation]:
             )
 
 
-def host_ports(pod_spec: Value) -> Iterator[RuleViolation]:
+def check_host_ports(pod_spec: Value) -> Iterator[RuleViolation]:
     """Check that a pod's host ports are unique, and equal the container ports with hostNetwork."""
     uses_host_network = pod_spec.get("hostNetwork") is True
     seen = set()
@@ -130,7 +130,7 @@ def host_ports(pod_spec: Value) -> Iterator[RuleViolation]:
             seen.add(binding)
 
 
-def sleeps(pod_spec: Value) -> Iterator[RuleViolation]:
+def check_hook_sleeps(pod_spec: Value) -> Iterator[RuleViolation]:
     """Check that no lifecycle hook sleeps for longer than the pod's termination grace period."""
     grace = pod_spec.get("terminationGracePeriodSeconds")
     grace = _DEFAULT_GRACE_SECONDS if grace is None else grace
@@ -141,7 +141,7 @@ def sleeps(pod_spec: Value) -> Iterator[RuleViolation]:
                 yield RuleViolation((*steps, "lifecycle", hook, "sleep", "seconds"), why)
 
 
-def whole_devices(resources: Value) -> Iterator[RuleViolation]:
+def check_extended_resources(resources: Value) -> Iterator[RuleViolation]:
     """Check that the limit of an extended resource, such as a GPU, is a whole number."""
     for name, amount in (resources.get("limits") or {}).items():
         is_extended = "/" in str(name) and "kubernetes.io/" not in name
@@ -149,13 +149,13 @@ def whole_devices(resources: Value) -> Iterator[RuleViolation]:
             yield RuleViolation(("limits", name), "must be a whole number")
 
 
-def selects_some(spec: Value) -> Iterator[RuleViolation]:
+def check_selector_not_empty(spec: Value) -> Iterator[RuleViolation]:
     """Check that a workload's selector is not empty."""
     if not any((spec.get("selector") or {}).values()):
         yield RuleViolation(("selector",), "needs matchLabels or matchExpressions", is_absence=True)
 
 
-def replica_limits(spec: Value) -> Iterator[RuleViolation]:
+def check_replica_limits(spec: Value) -> Iterator[RuleViolation]:
     """Check the minReplicas and maxReplicas in the spec of a HorizontalPodAutoscaler."""
     minimum = spec.get("minReplicas")
     maximum = spec.get("maxReplicas")
@@ -170,7 +170,7 @@ def replica_limits(spec: Value) -> Iterator[RuleViolation]:
         )
 
 
-def accounts_have_namespaces(binding: Value) -> Iterator[RuleViolation]:
+def check_account_namespaces(binding: Value) -> Iterator[RuleViolation]:
     """Check that each ServiceAccount in a ClusterRoleBinding states its namespace.
 
     In a RoleBinding it need not, because the binding's own namespace is the default.
@@ -182,7 +182,7 @@ def accounts_have_namespaces(binding: Value) -> Iterator[RuleViolation]:
             )
 
 
-def keys_of_type(secret: Value) -> Iterator[RuleViolation]:
+def check_secret_keys(secret: Value) -> Iterator[RuleViolation]:
     """Check that a Secret has the keys that its type requires, such as tls.crt."""
     keys = {*(secret.get("data") or ()), *(secret.get("stringData") or ())}
     for key in _REQUIRED_KEYS_BY_SECRET_TYPE.get(secret.get("type") or "", ()):
@@ -190,13 +190,13 @@ def keys_of_type(secret: Value) -> Iterator[RuleViolation]:
             yield RuleViolation(("data",), f"needs the key {key} for this type", is_absence=True)
 
 
-def size_of_data(config_map: Value) -> Iterator[RuleViolation]:
+def check_data_size(config_map: Value) -> Iterator[RuleViolation]:
     """Check that a ConfigMap has at most 1 MiB of data."""
     if sum(len(text or "") for text in (config_map.get("data") or {}).values()) > _MAX_DATA_BYTES:
         yield RuleViolation(("data",), "must have at most 1 MiB")
 
 
-def size_of_annotations(item: Value) -> Iterator[RuleViolation]:
+def check_annotations_size(item: Value) -> Iterator[RuleViolation]:
     """Check that an object's annotations have at most 256 KiB.
 
     A large object can exceed that because a client-side apply copies its manifest into an

@@ -13,7 +13,7 @@ from kschedx.base.record import Record
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.schema import Value
 from kschedx.model.api.workloads.revision import Revision
-from kschedx.model.api.workloads.workload import CHANGED_FIELDS, Workload
+from kschedx.model.api.workloads.workload import CHANGED_FIELDS_ANNOTATION, Workload
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.revisions import revision_number, revisions_of, template_of_revision
 from kschedx.model.snapshot.admission.stored_template import changed_fields
@@ -44,7 +44,7 @@ class Revisions:
     def forget(self, name: ObjectName) -> None:
         self._versions.pop(name, None)
 
-    def of(self, item: Workload) -> dict[int, Value]:
+    def templates_by_revision(self, item: Workload) -> dict[int, Value]:
         """Return the templates that `kubectl rollout undo` can choose from, by revision number."""
         original = self._first.get(type(item), key_of(item))
         revisions = revisions_of(original, self._first) if original else []
@@ -112,6 +112,8 @@ class Revisions:
             new = new.with_templates_of(equal_versions[0].item)
         elif any(version.item.templates == new.templates for version in versions):
             # It differs from an earlier template only in fields that the typed form lacks.
-            new = new.with_template_annotation(CHANGED_FIELDS, f"version {len(versions) + 1}")
+            new = new.with_template_annotation(
+                CHANGED_FIELDS_ANNOTATION, f"version {len(versions) + 1}"
+            )
         self._versions[ObjectName.of(new)] = *versions, _Version(new_template, new)
         return new

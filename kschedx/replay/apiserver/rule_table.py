@@ -71,9 +71,9 @@ _LABELS_AND_ANNOTATIONS: Final[Rules] = (
     *_labels("metadata.labels"),
     Keys("metadata.annotations", formats.ANNOTATION_KEY),
 )
-OF_EVERY_OBJECT: Final[Rules] = (
+METADATA_RULES: Final[Rules] = (
     *_LABELS_AND_ANNOTATIONS,
-    RelationRule(relations.size_of_annotations),
+    RelationRule(relations.check_annotations_size),
     TextRule("metadata.finalizers.*", LABEL_KEY),
 )
 """The rules for the metadata of all objects, including custom resources."""
@@ -93,7 +93,7 @@ _DATA_KEY_REFERENCE: Final[Rules] = (
 _ENV_FROM_REFERENCE: Final[Rules] = Required("name"), TextRule("name", formats.NAME_PREFIX)
 _NO_LOCALHOST_PROFILE: Final = Forbidden("localhostProfile", when="type=RuntimeDefault|Unconfined")
 _HAS_SPEC: Final = Required("spec")
-_APPARMOR_ANNOTATIONS: Final = RelationRule(relations.apparmor_containers)
+_APPARMOR_ANNOTATIONS: Final = RelationRule(relations.check_apparmor_annotations)
 
 _CONTAINERS: Final[Mapping[str, Rules]] = {
     "Container": (
@@ -102,7 +102,7 @@ _CONTAINERS: Final[Mapping[str, Rules]] = {
         Choice("restartPolicy", ("Always", "Never", "OnFailure")),
         Unique("ports"),
         Unique("volumeMounts", "mountPath"),
-        RelationRule(relations.mount_propagation),
+        RelationRule(relations.check_mount_propagation),
         Between("livenessProbe.successThreshold", 0, 1),
         Between("startupProbe.successThreshold", 0, 1),
         Forbidden("readinessProbe.terminationGracePeriodSeconds"),
@@ -117,7 +117,7 @@ _CONTAINERS: Final[Mapping[str, Rules]] = {
         Keys("requests", formats.RESOURCE_NAME),
         Amount("limits.*"),
         Amount("requests.*"),
-        RelationRule(relations.whole_devices),
+        RelationRule(relations.check_extended_resources),
     ),
     "EnvVar": (
         TextRule("name", formats.VARIABLE_NAME),
@@ -126,7 +126,7 @@ _CONTAINERS: Final[Mapping[str, Rules]] = {
     ),
     "EnvVarSource": (
         OneOf("configMapKeyRef fieldRef fileKeyRef resourceFieldRef secretKeyRef"),
-        TextRule("fieldRef.fieldPath", formats.FIELD_OF_VARIABLE),
+        TextRule("fieldRef.fieldPath", formats.ENV_FIELD_PATH),
     ),
     "ObjectFieldSelector": (Choice("apiVersion", ("", "v1")),),
     "ResourceFieldSelector": (Required("resource"), TextRule("resource", formats.RESOURCE_FIELD)),
@@ -177,7 +177,7 @@ _VOLUMES: Final[Mapping[str, Rules]] = {
     "DownwardAPIVolumeFile": (
         TextRule("path", formats.RELATIVE_PATH),
         OneOf("fieldRef resourceFieldRef"),
-        TextRule("fieldRef.fieldPath", formats.FIELD_OF_FILE),
+        TextRule("fieldRef.fieldPath", formats.VOLUME_FIELD_PATH),
         Required("resourceFieldRef.containerName"),
     ),
     "ServiceAccountTokenProjection": (
@@ -216,7 +216,7 @@ _VOLUMES: Final[Mapping[str, Rules]] = {
 _PODS: Final[Mapping[str, Rules]] = {
     "v1/Pod": (
         _HAS_SPEC,
-        RelationRule(relations.mounts_of_pod),
+        RelationRule(relations.check_pod_mounts),
         _APPARMOR_ANNOTATIONS,
         TextRule("spec.containers.*.image", formats.TRIMMED),
         TextRule("spec.initContainers.*.image", formats.TRIMMED),
@@ -228,10 +228,10 @@ _PODS: Final[Mapping[str, Rules]] = {
         Forbidden("spec.ephemeralContainers"),
     ),
     "PodSpec": (
-        RelationRule(relations.container_names),
-        RelationRule(relations.host_ports),
-        RelationRule(relations.sleeps),
-        RelationRule(relations.init_containers),
+        RelationRule(relations.check_container_names),
+        RelationRule(relations.check_host_ports),
+        RelationRule(relations.check_hook_sleeps),
+        RelationRule(relations.check_init_containers),
         Forbidden("containers.*.restartPolicy", until=33),
         Unique("volumes"),
         Unique("topologySpreadConstraints", "topologyKey whenUnsatisfiable"),
@@ -307,8 +307,8 @@ _PODS: Final[Mapping[str, Rules]] = {
     ),
 }
 _LONG_RUNNING_WORKLOAD: Final[Rules] = (
-    RelationRule(relations.selects_some),
-    RelationRule(relations.mounts_of_template),
+    RelationRule(relations.check_selector_not_empty),
+    RelationRule(relations.check_template_mounts),
     Between("minReadySeconds"),
     Forbidden("template.spec.activeDeadlineSeconds"),
 )
@@ -331,7 +331,7 @@ _WORKLOADS: Final[Mapping[str, Rules]] = {
     # A Job's name becomes the value of a label, which has at most 63 characters.
     "batch/v1/Job": (_HAS_SPEC, Length("metadata.name", 63, when="!spec.manualSelector=true")),
     "batch.v1.JobSpec": (
-        RelationRule(relations.mounts_of_template),
+        RelationRule(relations.check_template_mounts),
         Required("template.spec.restartPolicy"),
         Choice("template.spec.restartPolicy", ("OnFailure", "Never")),
         Choice("template.spec.restartPolicy", ("Never",), when="podFailurePolicy"),
@@ -347,8 +347,8 @@ _WORKLOADS: Final[Mapping[str, Rules]] = {
         *_not_negative("failedJobsHistoryLimit startingDeadlineSeconds successfulJobsHistoryLimit"),
     ),
     "policy.v1.PodDisruptionBudgetSpec": (
-        *_counts("maxUnavailable", formats.SHARE),
-        *_counts("minAvailable", formats.SHARE),
+        *_counts("maxUnavailable", formats.PERCENTAGE_UP_TO_100),
+        *_counts("minAvailable", formats.PERCENTAGE_UP_TO_100),
     ),
 }
 _SOURCES_OF_METRICS: Final = ("ContainerResource", "External", "Object", "Pods", "Resource")
@@ -357,11 +357,13 @@ _TARGET_HAS_API_GROUP: Final = "!scaleTargetRef.kind=ReplicationController"
 _HPA_SPEC: Final[Rules] = (
     Between("minReplicas"),
     Between("maxReplicas", 1),
-    RelationRule(relations.replica_limits),
+    RelationRule(relations.check_replica_limits),
     TextRule("scaleTargetRef.kind", formats.PATH_SEGMENT),
     TextRule("scaleTargetRef.name", formats.PATH_SEGMENT),
     Required("scaleTargetRef.apiVersion", when=_TARGET_HAS_API_GROUP, since=34),
-    TextRule("scaleTargetRef.apiVersion", formats.WITH_GROUP, when=_TARGET_HAS_API_GROUP, since=34),
+    TextRule(
+        "scaleTargetRef.apiVersion", formats.GROUP_AND_VERSION, when=_TARGET_HAS_API_GROUP, since=34
+    ),
 )
 _RESOURCE_METRIC_TARGET: Final[Rules] = (
     Required("target.averageValue", when="!target.averageUtilization"),
@@ -466,12 +468,12 @@ _OTHERS: Final[Mapping[str, Rules]] = {
     "v1/ConfigMap": (
         Keys("data", formats.DATA_KEY),
         Keys("binaryData", formats.DATA_KEY),
-        RelationRule(relations.size_of_data),
+        RelationRule(relations.check_data_size),
     ),
     "v1/Secret": (
         Keys("data", formats.DATA_KEY),
         Keys("stringData", formats.DATA_KEY),
-        RelationRule(relations.keys_of_type),
+        RelationRule(relations.check_secret_keys),
     ),
     "v1/Namespace": (
         *(
@@ -497,7 +499,7 @@ _OTHERS: Final[Mapping[str, Rules]] = {
     ),
     f"{_RBAC}/v1/ClusterRoleBinding": (
         Choice("roleRef.kind", ("ClusterRole",)),
-        RelationRule(relations.accounts_have_namespaces),
+        RelationRule(relations.check_account_namespaces),
     ),
     f"{_RBAC}/v1/Role": (Forbidden("rules.*.nonResourceURLs"),),
     "rbac.v1.PolicyRule": (

@@ -12,7 +12,7 @@ from typing import Any
 from kschedx.base.record import Record
 from kschedx.base.words import join_all
 from kschedx.model.api.quantity import to_nano
-from kschedx.model.api.release import NEWEST, OLDEST
+from kschedx.model.api.release import NEWEST_MINOR, OLDEST_MINOR
 from kschedx.model.api.schema import Value
 from kschedx.model.snapshot.custom_resources import split_path, value_at
 from kschedx.replay.apiserver.formats import StringFormat
@@ -31,7 +31,7 @@ class RuleViolation(Record):
     """The values that the rule has judged, to tell whether a variable like ${TAG} is at fault."""
     is_absence: bool = False
     """Whether a field is missing, which proves nothing if the object is only partly known."""
-    meant: Steps = ()
+    intended_steps: Steps = ()
     """The path at which the value probably belongs; equal to `steps` if only quotes are wrong."""
     is_superfluous: bool = False
     """Whether the object means the same without the value."""
@@ -46,13 +46,13 @@ class ValidationRule(Record, kw_only=True):
     It is "PATH=VALUE|VALUE", or "PATH" for any value. An empty VALUE matches an unset field, and a
     leading "!" negates the condition.
     """
-    since: int = OLDEST
-    until: int = NEWEST
+    since: int = OLDEST_MINOR
+    until: int = NEWEST_MINOR
 
     @property
     def holds_always(self) -> bool:
         """Whether the rule holds in all supported releases."""
-        return (self.since, self.until) == (OLDEST, NEWEST)
+        return (self.since, self.until) == (OLDEST_MINOR, NEWEST_MINOR)
 
     def problems(self, value: Value) -> Iterator[RuleViolation]:
         """Yield the violations of this rule in `value`, if the condition `when` is met."""
@@ -136,7 +136,9 @@ class TextRule(ValidationRule):
             if text == "" and not self.may_be_empty:
                 yield RuleViolation(steps, "must not be empty", is_superfluous=True)
             elif is_stated and not self.format.accepts(text):
-                yield RuleViolation(steps, f"must be {self.format.words}{self._condition}", text)
+                yield RuleViolation(
+                    steps, f"must be {self.format.description}{self._condition}", text
+                )
 
 
 class Keys(ValidationRule):
@@ -149,7 +151,7 @@ class Keys(ValidationRule):
         for steps, _ in values_at(value, f"{self.path}.*"):
             if not self.format.accepts(key := str(steps[-1])):
                 yield RuleViolation(
-                    steps, f"has an invalid key, which must be {self.format.words}", key
+                    steps, f"has an invalid key, which must be {self.format.description}", key
                 )
 
 
@@ -205,16 +207,16 @@ class Amount(ValidationRule):
 
 
 class Length(ValidationRule):
-    """A string must have at most `most` characters, or a list at most that many items."""
+    """A string must have at most `maximum` characters, or a list at most that many items."""
 
     path: str
-    most: int
+    maximum: int
 
     def _problems(self, value: Value) -> Iterator[RuleViolation]:
         for steps, sequence in values_at(value, self.path):
-            if sequence and len(sequence) > self.most:
+            if sequence and len(sequence) > self.maximum:
                 noun = "characters" if isinstance(sequence, str) else "items"
-                yield RuleViolation(steps, f"must have at most {self.most} {noun}", sequence)
+                yield RuleViolation(steps, f"must have at most {self.maximum} {noun}", sequence)
 
 
 class Required(ValidationRule):

@@ -12,7 +12,7 @@ is "whole" if it has all fields, which a snapshot file does not provide.
 import copy
 from collections.abc import Collection, Iterator, Mapping
 from functools import cache, partial
-from typing import Any, Final, NamedTuple, Self
+from typing import Any, Final, Self
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
@@ -27,40 +27,51 @@ from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
 from kschedx.model.api.schema import Value
 from kschedx.model.api.validation import InvalidField, ValidationFault
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.api.workloads.workload import CHANGED_FIELDS, INVALID_POD, PodOwner, Workload
+from kschedx.model.api.workloads.workload import (
+    CHANGED_FIELDS_ANNOTATION,
+    INVALID_POD_ANNOTATION,
+    PodOwner,
+    Workload,
+)
 from kschedx.model.cluster.ownership import templates_of
 from kschedx.model.cluster.references import ObjectName
-from kschedx.model.ecosystem.deploy_tools import HELM, KUBECTL
+from kschedx.model.ecosystem.deploy_tools import KUBECTL
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.admission.field_owners import FieldOwners
-from kschedx.model.snapshot.admission.start_settings import START, StartSettings
-from kschedx.model.snapshot.admission.unread_fields import added_to_saved, with_start_in_template
+from kschedx.model.snapshot.admission.start_settings import START_ANNOTATION, StartSettings
+from kschedx.model.snapshot.admission.unread_fields import (
+    describe_added_settings,
+    with_start_in_template,
+)
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.files.convert import WrongTypeError
-from kschedx.model.snapshot.kinds import APPLIED, WORKLOADS
+from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS, WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation, key_of
-from kschedx.replay.apiserver.api_versions import not_served
-from kschedx.replay.apiserver.apply import ManifestToApply, Method
+from kschedx.replay.apiserver.api_versions import refusal_if_not_served
+from kschedx.replay.apiserver.apply import WriteMethod
 from kschedx.replay.apiserver.controller_state import with_state_of_stored
 from kschedx.replay.apiserver.cron_jobs import with_marked_template
-from kschedx.replay.apiserver.differences import WRITABLE
+from kschedx.replay.apiserver.differences import WRITABLE_METADATA
 from kschedx.replay.apiserver.documents import (
-    as_stated,
-    as_stored,
-    as_typed,
     containers_in,
     pod_spec_in,
-    with_last_applied,
+    typed_with_defaults,
+    with_string_data_encoded,
 )
-from kschedx.replay.apiserver.dry_run import question_for, with_answer, with_real_pod
+from kschedx.replay.apiserver.dry_run import (
+    dry_run_question_for,
+    with_dry_run_answer,
+    with_real_pod,
+)
 from kschedx.replay.apiserver.earlier_steps import EarlierSteps
 from kschedx.replay.apiserver.errors import NoNamespaceError, RefusedError
 from kschedx.replay.apiserver.fields import SchemaCheck
-from kschedx.replay.apiserver.known import Known, KnownObjects
-from kschedx.replay.apiserver.merge import without_idle_nulls
-from kschedx.replay.apiserver.named import Named
+from kschedx.replay.apiserver.known import KnownDocument, KnownObjects
+from kschedx.replay.apiserver.merge import without_ignored_nulls
+from kschedx.replay.apiserver.named import RequestedObject
+from kschedx.replay.apiserver.new_version import StoredObject, propose_version
 from kschedx.replay.apiserver.preconditions import (
-    dropped_version,
+    dropped_resource_version,
     outdated_fields,
     uid_without_object,
 )
@@ -68,7 +79,6 @@ from kschedx.replay.apiserver.proposal import Proposal
 from kschedx.replay.apiserver.revisions import Revisions
 from kschedx.replay.apiserver.rules import Steps
 from kschedx.replay.apiserver.validation import as_invalid, is_placeholder, problems_of
-from kschedx.replay.apiserver.workload_updates import as_saved
 from kschedx.replay.apiserver.write import DryRunResult, Write, schema_in
 
 PROTECTED_NAMESPACES: Final = ("default", "kube-public", "kube-system")
@@ -80,15 +90,6 @@ Before that, kubectl looked for them itself, and skipped those with the value nu
 """
 
 
-class _StoredObject(NamedTuple):
-    """What is known of the object that a manifest is merged into."""
-
-    item: Object | None
-    known: Known | None
-    """The object as plain values; None if it does not exist or is not known."""
-    owners: FieldOwners = FieldOwners()
-
-
 class Server:
     """The objects of a cluster, as the requests so far have left them.
 
@@ -96,7 +97,7 @@ class Server:
     """
 
     def __init__(self, snapshot: Snapshot, release: Release) -> None:
-        self.first = snapshot
+        self.initial = snapshot
         """The cluster before all requests."""
         self.snapshot = snapshot
         """The cluster now. A caller that runs controllers between two requests replaces it."""
@@ -109,7 +110,7 @@ class Server:
         """The objects whose state differs on the real server, which is only sent dry runs."""
         self.deleted: frozenset[ObjectName] = frozenset()
         """The objects that an earlier request has deleted."""
-        self._orphaned: dict[ObjectName, tuple[Object, Known]] = {}
+        self._orphaned: dict[ObjectName, tuple[Object, KnownDocument]] = {}
         """The workloads that were deleted without their pods. A successor adopts these pods."""
 
     def copy(self) -> Self:
@@ -121,45 +122,50 @@ class Server:
         other.touched = set(self.touched)
         return other
 
-    def stored(self, named: Named) -> Object | None:
+    def stored(self, named: RequestedObject) -> Object | None:
         """Return the typed object; None if it does not exist, or if snapshots lack its kind."""
-        return self.snapshot.get(named.type, named.address.key) if named.type else None
+        return self.snapshot.get(named.type, named.object_name.key) if named.type else None
 
     def is_whole(self, item: Object) -> bool:
         """Return whether `document(item)` also has the fields that scheduling does not read."""
-        return self.known.of_item(item).is_whole
+        return self.known.document_of(item).is_whole
 
     def document(self, item: Object) -> Value:
         """Return a copy of a stored object as plain values."""
-        document = copy.deepcopy(self.known.of_item(item).document)
+        document = copy.deepcopy(self.known.document_of(item).document)
         if hasattr(item, "spec") and not isinstance(document.get("spec"), dict):
             document["spec"] = {}
         for container in containers_in(document):
             container.setdefault("resources", {})  # a server always writes it
-        # A snapshot file keeps some fields of the pod spec only in the annotation `START`.
-        if (settings := decode_annotation(item, START, StartSettings)) and not self.is_whole(item):
-            _add_saved_fields(pod_spec_in(document) or {}, as_document(settings.saved))
+        # A snapshot file keeps some fields of the pod spec only in the annotation
+        # `START_ANNOTATION`.
+        if (
+            settings := decode_annotation(item, START_ANNOTATION, StartSettings)
+        ) and not self.is_whole(item):
+            _add_saved_fields(pod_spec_in(document) or {}, as_document(settings.without_setup))
         return document
 
-    def require_namespace(self, named: Named) -> None:
+    def require_namespace(self, named: RequestedObject) -> None:
         """Raise RefusedError if the namespace of a new object is known not to exist."""
-        name = named.address
+        name = named.object_name
         namespaces = self.snapshot.all(Namespace)
         # If the input has no Namespace objects at all, it is not known which ones exist.
-        if name.namespace and self.first.all(Namespace) and name.namespace not in namespaces:
+        if name.namespace and self.initial.all(Namespace) and name.namespace not in namespaces:
             raise NoNamespaceError(
                 f"no Namespace {name.namespace} for {name}", code="no-such-object"
             )
 
-    def create(self, named: Named, method: Method) -> Write:
+    def create(self, named: RequestedObject, method: WriteMethod) -> Write:
         """Store a new object. Raises RefusedError if it exists."""
         if self._find(named) is not None:
-            raise RefusedError(f"{named.address} exists already")
+            raise RefusedError(f"{named.object_name} exists already")
         creating = replace(method, creates=True)
         # A client-side method, as for `kubectl create --save-config`, also records the manifest.
         return self._write(named, creating, None, is_applied=method.server_side is False)
 
-    def apply(self, named: Named, method: Method, last: Value | None = None) -> Write:
+    def apply(
+        self, named: RequestedObject, method: WriteMethod, last: Value | None = None
+    ) -> Write:
         """Create or update an object from its manifest. `last` is the previous one, if known."""
         return self._write(named, method, last, is_applied=True)
 
@@ -184,13 +190,15 @@ class Server:
 
     def update(self, old: Object, document: Any, manager: str = "") -> Write:
         """Store `document`, an edited copy of the object `old`, in the name of a field manager."""
-        named = Named.of(old)
+        named = RequestedObject.of(old)
         before = self.document(old)
         schema = schema_in(before)
         check = SchemaCheck(document, schema)
         # Report only the mistakes that the edit adds.
         old_check = SchemaCheck(before, schema)
-        wrong = [as_invalid(each) for each in check.wrong if each not in old_check.wrong]
+        wrong = [
+            as_invalid(each) for each in check.wrong_types if each not in old_check.wrong_types
+        ]
         unknown = (each for each in check.unknown if each not in old_check.unknown)
         ignored = tuple(as_invalid(each, ValidationFault.UNKNOWN_FIELD) for each in unknown)
         name = value_at(document, "metadata.name")
@@ -206,21 +214,21 @@ class Server:
             before=before,
             old=old,
             is_whole=self.is_whole(old),
-            method=Method(manager=manager),
+            method=WriteMethod(manager=manager),
         )
         try:
             return self._validate_and_store(write, proposal)
         except WrongTypeError as error:
             return _with_wrong_type(write, error)
 
-    def delete(self, named: Named, *, orphans: bool = False) -> Write:
+    def delete(self, named: RequestedObject, *, orphans: bool = False) -> Write:
         """Remove an object. With `orphans`, the pods that it owns stay.
 
         Raises RefusedError for a protected namespace or a system PriorityClass.
         """
         old = self.stored(named)
         known = self._find(named)
-        name = named.address
+        name = named.object_name
         is_system = isinstance(old, PriorityClass) and old.name in SYSTEM_PRIORITIES
         if is_system or (isinstance(old, Namespace) and old.name in PROTECTED_NAMESPACES):
             raise RefusedError(f"the API server does not delete {name}")
@@ -235,25 +243,25 @@ class Server:
             self.snapshot = self.snapshot.without_object(type(old), key_of(old))
         return Write(old, None, named, known.document if known else None, orphans=orphans)
 
-    def _find(self, named: Named) -> Known | None:
+    def _find(self, named: RequestedObject) -> KnownDocument | None:
         """Return the stored object as plain values; None if it does not exist or is not known.
 
         If the manifest has another API version, only the fields of the typed object are returned.
         """
         item = self.stored(named)
         if named.type is None:
-            known = self.known.of_unread(named.address)
+            known = self.known.document_of_untyped(named.object_name)
         else:
-            known = None if item is None else self.known.of_item(item)
+            known = None if item is None else self.known.document_of(item)
         version = value_at(named.manifest, "apiVersion")
         if known is None or version in (None, known.document.get("apiVersion")):
             return known
-        if isinstance(item, APPLIED):  # All versions of a workload have the same fields.
+        if isinstance(item, APPLIED_WORKLOADS):  # All versions of a workload have the same fields.
             return known
-        return None if item is None else self.known.in_part(item)
+        return None if item is None else self.known.partial_document_of(item)
 
     def _write(
-        self, named: Named, method: Method, last: Value | None, *, is_applied: bool
+        self, named: RequestedObject, method: WriteMethod, last: Value | None, *, is_applied: bool
     ) -> Write:
         """Check, merge, validate and store a manifest.
 
@@ -266,12 +274,14 @@ class Server:
         except WrongTypeError as error:
             return _with_wrong_type(write, error)
         except RecursionError as error:
-            raise KschedxError("nested-too-deep", f"{named.address}: nested too deep") from error
+            raise KschedxError(
+                "nested-too-deep", f"{named.object_name}: nested too deep"
+            ) from error
         if is_applied and not write.refusals:
-            self.known.remember(named.address, method.tool, manifest)
+            self.known.remember_manifest(named.object_name, method.tool, manifest)
         return write
 
-    def _check_manifest(self, write: Write, method: Method) -> tuple[Write, Value]:
+    def _check_manifest(self, write: Write, method: WriteMethod) -> tuple[Write, Value]:
         """Check a manifest against its schema and against the stored object's identity.
 
         Return the write with the problems, and the part of the manifest that the server uses.
@@ -282,15 +292,15 @@ class Server:
         problems: list[InvalidField] = []
         version = str(manifest.get("apiVersion") or "")
         kind = str(manifest.get("kind") or "")
-        if refusal := not_served(version, kind, self.release):
+        if refusal := refusal_if_not_served(version, kind, self.release):
             problems.append(refusal)
         # SOPS adds the top-level key "sops" to a manifest that it encrypts.
-        is_encrypted = method.may_fill_in and manifest.pop("sops", None) is not None
+        is_encrypted = method.may_replace_variables and manifest.pop("sops", None) is not None
 
         check = SchemaCheck(manifest, schema_in(manifest))
-        for violation in check.wrong:
+        for violation in check.wrong_types:
             # A variable, as in `replicas: ${COUNT}`, may get the right type before it is sent.
-            if not (method.may_fill_in and is_placeholder(violation.subject)):
+            if not (method.may_replace_variables and is_placeholder(violation.subject)):
                 problems.append(as_invalid(violation))
         sent_paths = self._unknown_fields_sent(named, method) if check.unknown else ()
         unknown = tuple(
@@ -303,25 +313,27 @@ class Server:
         problems += self._failed_preconditions(named, method)
 
         # Unknown fields are left out by the tool, or refused by the server, or else ignored by it.
-        if method.drops_unknown_fields and not check.wrong:
+        if method.drops_unknown_fields and not check.wrong_types:
             write = replace(write, dropped=unknown)
         elif method.is_strict:
             problems += unknown
         else:
             write = replace(write, ignored=unknown)
-        is_malformed = is_encrypted or bool(check.wrong)
+        is_malformed = is_encrypted or bool(check.wrong_types)
         write = replace(write, problems=tuple(problems), is_malformed=is_malformed)
         return write, _writable_part(check.pruned, named)
 
-    def _failed_preconditions(self, named: Named, method: Method) -> Iterator[InvalidField]:
+    def _failed_preconditions(
+        self, named: RequestedObject, method: WriteMethod
+    ) -> Iterator[InvalidField]:
         """Yield the refusals that a uid or a resourceVersion in the manifest causes."""
         # Both values are unknown without a real cluster, and after a simulated write.
-        if self.first.assumed_nodes or self.known.was_written(named.address):
+        if self.initial.assumed_nodes or self.known.was_written(named.object_name):
             return
         manifest = dict(named.manifest or {})
         known = self._find(named)
         if known is None:
-            is_absent = named.type is not None and self.first.read(named.type, named.namespace)
+            is_absent = named.type is not None and self.initial.read(named.type, named.namespace)
             if is_absent and method.is_server_side_apply(FieldOwners()):
                 yield from uid_without_object(manifest)
             return
@@ -330,29 +342,32 @@ class Server:
             owners = self._owners(named)
             was_applied_by_kubectl = owners.server_side is False and not owners.by
             if method.tool or was_applied_by_kubectl:
-                yield from dropped_version(named, known.document)
+                yield from dropped_resource_version(named, known.document)
 
-    def _unknown_fields_sent(self, named: Named, method: Method) -> set[Steps]:
+    def _unknown_fields_sent(self, named: RequestedObject, method: WriteMethod) -> set[Steps]:
         """Return the paths of a manifest's unknown fields, except the nulls that the tool drops."""
         manifest = dict(named.manifest or {})
         known = self._find(named)
         schema = schema_in(manifest)
-        if is_older(self.release.instead_of, _VALIDATES_FIELDS) and method.server_side is False:
-            manifest = without_idle_nulls(manifest, None, schema)
+        if (
+            is_older(self.release.unsupported_version, _VALIDATES_FIELDS)
+            and method.server_side is False
+        ):
+            manifest = without_ignored_nulls(manifest, None, schema)
         elif method.is_client_side_apply:
-            manifest = without_idle_nulls(manifest, known and known.document, schema)
+            manifest = without_ignored_nulls(manifest, known and known.document, schema)
         return {violation.steps for violation in SchemaCheck(manifest, schema).unknown}
 
-    def _owners(self, named: Named) -> FieldOwners:
+    def _owners(self, named: RequestedObject) -> FieldOwners:
         if (known := self._find(named)) is None:
             return FieldOwners()
-        return self.known.owners(named.address, self.stored(named), known)
+        return self.known.owners(named.object_name, self.stored(named), known)
 
     def _merge_and_store(
-        self, write: Write, named: Named, method: Method, last: Value | None
+        self, write: Write, named: RequestedObject, method: WriteMethod, last: Value | None
     ) -> Write:
         """Merge a checked manifest into the stored object, then validate and store the result."""
-        name = named.address
+        name = named.object_name
         old = write.old
         known = self._find(named)
         if old is None and name in self._orphaned:
@@ -362,7 +377,7 @@ class Server:
             last = self.known.last_manifest(name, known, method.tool, owners)
         if last is not None:  # the server has not stored its unknown fields either
             last = SchemaCheck(last, schema_in(last)).pruned
-        proposal, apply = _propose(named, method, _StoredObject(old, known, owners), last)
+        proposal, apply = propose_version(named, method, StoredObject(old, known, owners), last)
         if apply is not None:
             problems = *write.problems, *apply.conflicts()
             write = replace(write, problems=problems, overwrites=apply.overwrites)
@@ -371,50 +386,54 @@ class Server:
 
         # The input does not show the stored object well, so validate against a stand-in for it.
         if last is not None:
-            last_item = None if named.type is None else as_typed(last, named.type, self.release)
-            stand_in = _StoredObject(last_item, Known(as_stored(last)))
+            last_item = (
+                None if named.type is None else typed_with_defaults(last, named.type, self.release)
+            )
+            stand_in = StoredObject(last_item, KnownDocument(with_string_data_encoded(last)))
         elif self.snapshot.assumed_nodes:  # There is no real cluster, so the object counts as new.
-            stand_in = _StoredObject(None, None)
+            stand_in = StoredObject(None, None)
         else:
-            stand_in = _StoredObject(old, known)
-        from_stand_in, _ = _propose(named, method, stand_in, last)
+            stand_in = StoredObject(old, known)
+        from_stand_in, _ = propose_version(named, method, stand_in, last)
         from_stand_in = replace(from_stand_in, is_stored=False)
         to_store = from_stand_in if named.type is None else proposal
         return self._validate_and_store(write, to_store, from_stand_in)
 
     def _is_stored_object_known(
-        self, named: Named, old: Object | None, known: Known | None
+        self, named: RequestedObject, old: Object | None, known: KnownDocument | None
     ) -> bool:
         """Return whether enough is known of the stored object to validate a change against it."""
-        if named.type in (*WORKLOADS, Pod) or self.known.was_written(named.address):
+        if named.type in (*WORKLOADS, Pod) or self.known.was_written(named.object_name):
             return True
         # An old snapshot file has only the selector of a Service.
         is_old_snapshot = isinstance(old, Service) and not old.spec.type
         return known is not None and not (self.snapshot.assumed_nodes or is_old_snapshot)
 
-    def _recreate_orphaned(self, write: Write, named: Named, method: Method) -> Write:
+    def _recreate_orphaned(
+        self, write: Write, named: RequestedObject, method: WriteMethod
+    ) -> Write:
         """Create a workload again after its deletion with `--cascade=orphan`.
 
         It adopts the old pods, and replaces them only if its template differs. So it is stored
         like an update of the deleted workload, but validated like a new object.
         """
-        deleted = _StoredObject(*self._orphaned[named.address])
-        as_update, _ = _propose(named, replace(method, replaces=True), deleted, None)
-        as_new, _ = _propose(named, method, _StoredObject(None, None), None)
+        deleted = StoredObject(*self._orphaned[named.object_name])
+        as_update, _ = propose_version(named, replace(method, replaces=True), deleted, None)
+        as_new, _ = propose_version(named, method, StoredObject(None, None), None)
         write = self._validate_and_store(write, as_update, as_new)
         if not write.refusals:
-            del self._orphaned[named.address]
+            del self._orphaned[named.object_name]
         return write
 
     def _validate_and_store(
         self, write: Write, proposal: Proposal, to_validate: Proposal | None = None
     ) -> Write:
         """Validate `proposal`, or `to_validate` in its place, and store it unless it is refused."""
-        proposal = proposal.typed(self.snapshot, self.release)
+        proposal = proposal.with_typed_object(self.snapshot, self.release)
         if to_validate is None:
             to_validate = proposal
         else:
-            to_validate = to_validate.typed(self.snapshot, self.release)
+            to_validate = to_validate.with_typed_object(self.snapshot, self.release)
         problems = problems_of(to_validate, self.snapshot, self.release, self.leaving)
         if write.is_malformed:  # The malformed values were pruned, and would seem to be missing.
             problems = [each for each in problems if each.fault is not ValidationFault.VALUE]
@@ -424,12 +443,12 @@ class Server:
             before=proposal.before,
             after=proposal.after,
             compare=cache(proposal.changes),
-            is_compared=proposal.is_compared,
+            is_fully_compared=proposal.is_fully_compared,
             problems=(*write.problems, *problems),
         )
-        if write.is_compared and not (write.changes_spec or write.changes):
+        if write.is_fully_compared and not (write.changes_spec or write.changes):
             write = replace(write, new=write.old)
-        uses_dry_runs = self.first.dry_runs is not None
+        uses_dry_runs = self.initial.dry_runs is not None
         if uses_dry_runs and not (write.refusals or write.is_unchanged):
             write = self._with_dry_run(write, proposal)
             if not write.refusals:
@@ -438,17 +457,17 @@ class Server:
 
     def _with_dry_run(self, write: Write, proposal: Proposal) -> Write:
         """Return the write with the answer of its dry run, or else with the question to send."""
-        if (question := question_for(write, proposal, self.first, self.snapshot)) is None:
+        if (question := dry_run_question_for(write, proposal, self.initial, self.snapshot)) is None:
             return write
         if write.name in self.deleted:  # The real server still has the object.
             question = replace(question, verb="create")
-        if (answer := (self.first.dry_runs or {}).get(question.key)) is None:
+        if (answer := (self.initial.dry_runs or {}).get(question.key)) is None:
             return replace(write, dry_run=DryRunResult(question=question))
         # The server has not seen the edits of a fix, such as a higher maximum of a LimitRange.
-        as_asked = self.first.as_read or self.first
+        as_asked = self.initial.as_read or self.initial
         admissions = Admission(as_asked, self.release), Admission(self.snapshot, self.release)
         earlier = self._earlier_steps(write, proposal, answer.of_object)
-        return with_answer(write, question, answer, earlier, admissions)
+        return with_dry_run_answer(write, question, answer, earlier, admissions)
 
     def _earlier_steps(self, write: Write, proposal: Proposal, reply: Reply) -> EarlierSteps:
         """Return what the earlier requests have done, which the real server's `reply` ignores."""
@@ -461,7 +480,7 @@ class Server:
         was_updated = name in self.touched and name not in self.deleted
         # Admission, which answers Forbidden, reads other objects. Validation does not.
         ends_refusal = (
-            reply.is_forbidden and is_refused_in(self.first) and not is_refused_in(self.snapshot)
+            reply.is_forbidden and is_refused_in(self.initial) and not is_refused_in(self.snapshot)
         )
         return EarlierSteps(
             {other for other in self.touched if other != name or write.old is None},
@@ -475,18 +494,18 @@ class Server:
         old = proposal.old
         new = write.new
         with_start = partial(
-            with_start_in_template, cluster=self.first, is_draft=proposal.may_fill_in
+            with_start_in_template, cluster=self.initial, is_draft=proposal.may_replace_variables
         )
-        if isinstance(old, APPLIED) and isinstance(new, Workload):
+        if isinstance(old, APPLIED_WORKLOADS) and isinstance(new, Workload):
             # The template may change in a field that the snapshot file lacks.
             may_hide_change = not proposal.is_whole and new.templates == old.templates
-            if may_hide_change and (fields := added_to_saved(old, new, self.first)):
-                new = new.with_template_annotation(CHANGED_FIELDS, fields)
+            if may_hide_change and (fields := describe_added_settings(old, new, self.initial)):
+                new = new.with_template_annotation(CHANGED_FIELDS_ANNOTATION, fields)
             new = self.revisions.add(old, new, (proposal.before, proposal.after), with_start)
         elif isinstance(new, Workload) and old is None:
             new = with_start(new)
         elif isinstance(new, PodOwner) and new.runs_on_schedule:
-            new = with_marked_template(new, proposal, self.first)
+            new = with_marked_template(new, proposal, self.initial)
         has_new_template = isinstance(new, Workload) and (
             old is None or templates_of(old) != new.templates
         )
@@ -496,67 +515,24 @@ class Server:
             each for each in write.problems if each.fault is ValidationFault.OF_PODS and each.path
         )
         if isinstance(new, PodOwner) and (invalid := next(pod_problems, None)):
-            new = new.with_template_annotation(INVALID_POD, invalid.message)
-        self.known.store(write.name, Known(proposal.after, proposal.is_whole))
+            new = new.with_template_annotation(INVALID_POD_ANNOTATION, invalid.message)
+        self.known.store(write.name, KnownDocument(proposal.after, proposal.is_whole))
         if new is not None:
             self.snapshot = self.snapshot.with_objects([new])
         return replace(write, new=new)
 
 
-def _writable_part(manifest: Value, named: Named) -> Value:
+def _writable_part(manifest: Value, named: RequestedObject) -> Value:
     """Return a manifest without the metadata and the status that only the server sets."""
     all_metadata = manifest.get("metadata") or {}
-    metadata = {key: all_metadata[key] for key in WRITABLE if key in all_metadata}
+    metadata = {key: all_metadata[key] for key in WRITABLE_METADATA if key in all_metadata}
     metadata["name"] = named.name
-    if namespace := named.address.namespace:
+    if namespace := named.object_name.namespace:
         metadata["namespace"] = namespace
     writable = manifest | {"metadata": metadata}
     if named.type is not Node:  # A Node is created with its status, which has its capacity.
         writable.pop("status", None)
     return writable
-
-
-def _propose(
-    named: Named, method: Method, stored: _StoredObject, last: Value | None
-) -> tuple[Proposal, ManifestToApply | None]:
-    """Return the new version that a manifest makes of an object, and the merge that led to it.
-
-    The merge is None if there is no stored object. `last` is the manifest that was applied last.
-    """
-    old, known, owners = stored
-    manifest = dict(named.manifest or {})
-    proposal = Proposal(named=named, after=manifest, method=method, last=last)
-    apply = None
-    if known is not None:
-        apply = ManifestToApply(
-            manifest, known.document, last, owners, method, named.type, known.is_whole
-        )
-        proposal = replace(
-            proposal,
-            after=apply.merged(_mergeable_part(manifest, old, known, last)),
-            before=known.document,
-            old=old,
-            last=last,
-            is_whole=known.is_whole,
-            knows_owners=apply.knows_owners,
-        )
-    elif method.is_client_side_apply and method.tool is not HELM:  # Helm creates with the nulls
-        proposal = replace(proposal, after=without_idle_nulls(manifest, None, schema_in(manifest)))
-    after = as_stored(proposal.after)
-    if method.tool is KUBECTL and method.server_side is False:
-        after = with_last_applied(after, manifest)
-    return replace(proposal, after=after), apply
-
-
-def _mergeable_part(manifest: Value, old: Object | None, known: Known, last: Value | None) -> Value:
-    """Return the part of a manifest that can be merged into what is known of the object."""
-    if isinstance(old, Pod) and last is not None and last.get("spec") == manifest.get("spec"):
-        # Keep the stored spec, to which admission has added values.
-        return manifest | {"spec": known.document.get("spec")}
-    if known.is_whole or not isinstance(old, APPLIED):
-        return manifest
-    spec = as_saved(as_stated(manifest, type(old)), manifest.get("spec") or {}, old)
-    return manifest | {"spec": spec}
 
 
 def _add_saved_fields(spec: Value, saved: Value) -> None:

@@ -23,10 +23,10 @@ from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.apiserver.proposal import Proposal
 from kschedx.replay.apiserver.spec_changes import MAYBE_DROPPED, SpecChange
 
-NEW_SERVICE: Final = RefusalAdvice(
+NEW_SERVICE_ADVICE: Final = RefusalAdvice(
     "Add a Service with another name",
     "if you delete this one first, clients cannot reach its pods until it is applied again",
-    or_keep=True,
+    can_keep_old_value=True,
 )
 """The advice for a change that an existing Service does not allow."""
 
@@ -60,26 +60,26 @@ def _refused_in_spec(update: SpecChange, *, has_base: bool) -> Iterator[InvalidF
     if keeps_address and new.cluster_ip == HEADLESS and not old.cluster_ip and is_old_known:
         # The old version states no address, so the cluster has allocated one.
         yield InvalidField(
-            "spec.clusterIP", "cannot be changed from an address to None", NEW_SERVICE
+            "spec.clusterIP", "cannot be changed from an address to None", NEW_SERVICE_ADVICE
         )
     elif keeps_address and new.cluster_ip:
-        yield from update.changes(NEW_SERVICE, "clusterIP")
+        yield from update.refuse_changes(NEW_SERVICE_ADVICE, "clusterIP")
     if address == HEADLESS and new.has_node_ports:
         why = f"cannot be {new.type} while clusterIP is None"
-        yield InvalidField("spec.type", why, NEW_SERVICE if update.old else None)
+        yield InvalidField("spec.type", why, NEW_SERVICE_ADVICE if update.old else None)
 
     # Only the first IP family is immutable. A second one may be added or removed.
     changes_primary_family = new.ip_families[:1] not in ((), old.ip_families[:1])
     if keeps_address and address != HEADLESS and changes_primary_family:
-        yield from update.changes(NEW_SERVICE, "ipFamilies")
+        yield from update.refuse_changes(NEW_SERVICE_ADVICE, "ipFamilies")
 
     if new.type == "LoadBalancer" and (old.type == new.type or not is_old_known):
-        yield from update.changes(NEW_SERVICE, "loadBalancerClass")
+        yield from update.refuse_changes(NEW_SERVICE_ADVICE, "loadBalancerClass")
         if not is_old_known and new.load_balancer_class is None:
             yield InvalidField("spec.loadBalancerClass", MAYBE_DROPPED, is_certain=False)
         has_same_policy = old.external_traffic_policy == new.external_traffic_policy
         if new.health_check_node_port and has_same_policy:
-            yield from update.changes(NEW_SERVICE, "healthCheckNodePort")
+            yield from update.refuse_changes(NEW_SERVICE_ADVICE, "healthCheckNodePort")
 
     wrong_type = f"is not allowed with type {new.type or 'ClusterIP'}"
     for name in _fields_not_allowed_with_type(old, new):

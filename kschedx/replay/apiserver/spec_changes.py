@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from kschedx.base.record import Record
 from kschedx.model.api.json_patch import as_document
-from kschedx.model.api.validation import IMMUTABLE, InvalidField, RefusalAdvice, shown
+from kschedx.model.api.validation import IMMUTABLE, InvalidField, RefusalAdvice, show_field_value
 
 _SET_BY_CLUSTER: Final = frozenset(
     {"storageClassName", "volumeName"}
@@ -29,7 +29,7 @@ class SpecChange(Record):
     is_stored: bool
     """Whether `old` is the cluster's object. Otherwise it is the previous manifest."""
 
-    def changes(self, remedy: RefusalAdvice, *names: str) -> Iterator[InvalidField]:
+    def refuse_changes(self, remedy: RefusalAdvice, *names: str) -> Iterator[InvalidField]:
         """Yield a refusal with this `remedy` for each of the named spec fields that changes."""
         old = as_document(self.old.spec)
         new = as_document(self.new.spec)
@@ -41,6 +41,7 @@ class SpecChange(Record):
                 name in _SET_BY_CLUSTER and name not in old and not self.is_stored
             )
             if is_old_value_unknown:
-                why = f"{IMMUTABLE}, and it is not known whether it is {shown(new[name])} now"
+                new_value = show_field_value(new[name])
+                why = f"{IMMUTABLE}, and it is not known whether it is {new_value} now"
                 refusal = InvalidField(refusal.field, why, is_certain=False)
             yield refusal

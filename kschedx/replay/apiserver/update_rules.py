@@ -22,9 +22,9 @@ from kschedx.model.api.schema import Value, read_generated_table
 from kschedx.model.snapshot.admission.stored_template import normalize_pod_spec
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.replay.apiserver.differences import FieldChange
-from kschedx.replay.apiserver.merge import differs
+from kschedx.replay.apiserver.merge import values_differ
 
-UPDATES: Final = "refused_updates.tsv"
+UPDATES_TABLE: Final = "refused_updates.tsv"
 """The table with the columns kind, state, path, fact, value and releases."""
 ANY: Final = "*"
 ALL: Final = "all"
@@ -68,7 +68,7 @@ class UpdateRules(Record):
                 stored[name] = child
         return stored
 
-    def with_rules(self, value: Any, path: Path = ()) -> Any:
+    def only_fields_with_rules(self, value: Any, path: Path = ()) -> Any:
         """Return an object with only those top-level fields and spec fields that have rules.
 
         The other fields may change freely, so they need not be compared.
@@ -81,7 +81,7 @@ class UpdateRules(Record):
             return value
         kept = {name: child for name, child in value.items() if (*path, name) in rows}
         if "spec" in kept and not path:
-            kept["spec"] = self.with_rules(kept["spec"], ("spec",))
+            kept["spec"] = self.only_fields_with_rules(kept["spec"], ("spec",))
         return kept
 
     def refused_changes(self, old: Value, new: Value) -> Iterator[FieldChange]:
@@ -102,7 +102,7 @@ class UpdateRules(Record):
             refused_actions = rows.get(row, ())
             return ALL in refused_actions or action in refused_actions
 
-        return changes(old, new, refuses) if rows else iter(())
+        return find_refused_changes(old, new, refuses) if rows else iter(())
 
 
 def is_in_state(item: Value, state: str) -> bool:
@@ -112,16 +112,18 @@ def is_in_state(item: Value, state: str) -> bool:
     return bool(value == json.loads(wanted) if wanted else value)
 
 
-def changes(old: Any, new: Any, refuses: Refuses, path: Path = ()) -> Iterator[FieldChange]:
+def find_refused_changes(
+    old: Any, new: Any, refuses: Refuses, path: Path = ()
+) -> Iterator[FieldChange]:
     """Yield the innermost fields that differ between two values in a way that is refused."""
     if old == new:
         return
     if isinstance(old, dict) and isinstance(new, dict):
         for key in sorted(old.keys() | new.keys(), key=str):
-            yield from changes(old.get(key), new.get(key), refuses, (*path, str(key)))
+            yield from find_refused_changes(old.get(key), new.get(key), refuses, (*path, str(key)))
     elif isinstance(old, list) and isinstance(new, list):
         yield from _list_changes(old, new, refuses, path)
-    elif differs(old, new) and refuses(path, _action(old, new)):
+    elif values_differ(old, new) and refuses(path, _action(old, new)):
         yield _narrow_to_first_value(FieldChange(path, old, new))
 
 
@@ -158,7 +160,7 @@ def _list_changes(
     new_names = [_name_of(item) for item in new]
     if old_names == new_names and all(old_names):
         for name, old_item, new_item in zip(old_names, old, new, strict=True):
-            yield from changes(old_item, new_item, refuses, (*path, f"[{name}]"))
+            yield from find_refused_changes(old_item, new_item, refuses, (*path, f"[{name}]"))
     elif _refuses_items(old, new, refuses, path):
         if all(old_names) and all(new_names):  # A message can show names, but not whole items.
             yield FieldChange(path, old_names, new_names)
@@ -193,7 +195,7 @@ def _refuses_items(old: list[Any], new: list[Any], refuses: Refuses, path: Path)
         return True
 
     def is_allowed_edit(old_item: Any, new_item: Any) -> bool:
-        return next(changes(old_item, new_item, refuses, item_path), None) is None
+        return next(find_refused_changes(old_item, new_item, refuses, item_path), None) is None
 
     # The growth is allowed. Each remaining pair of a removed and an added item must be an edit.
     allowed_edits = 0
@@ -210,7 +212,7 @@ def update_rules(kind: str, minor: int) -> UpdateRules:
     defaults: dict[Path, Value] = {}
     keeps_empty = set()
     for row_kind, state, dotted_path, fact, value, minors in read_generated_table(
-        __name__, UPDATES
+        __name__, UPDATES_TABLE
     ):
         if row_kind != kind or str(minor) not in minors.split(","):
             continue

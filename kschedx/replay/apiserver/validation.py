@@ -22,7 +22,7 @@ from kschedx.model.api.optional import LOCAL_QUEUE, QUEUE_LABEL
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget, ResourceQuota
 from kschedx.model.api.quantity import to_milli
-from kschedx.model.api.release import NEWEST, OLDEST, Release
+from kschedx.model.api.release import NEWEST_MINOR, OLDEST_MINOR, Release
 from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
 from kschedx.model.api.schema import Value
 from kschedx.model.api.storage import PersistentVolumeClaim
@@ -34,7 +34,7 @@ from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.claims import refused_in_claim
-from kschedx.replay.apiserver.documents import as_typed
+from kschedx.replay.apiserver.documents import typed_with_defaults
 from kschedx.replay.apiserver.immutable_fields import refused_changes
 from kschedx.replay.apiserver.immutable_workloads import immutable_in_pod, immutable_in_workload
 from kschedx.replay.apiserver.label_keys import invalid_label_keys
@@ -73,7 +73,7 @@ def as_invalid(
         problem.why,
         path=problem.steps,
         fault=fault,
-        meant=problem.meant,
+        meant=problem.intended_steps,
         is_superfluous=problem.is_superfluous,
     )
 
@@ -186,7 +186,7 @@ def _typed_field_problems(
         yield from new.validate_gates(release, old)
     if is_refused and isinstance(new, Workload) and proposal.manifest is not None:
         # The workload has to be recreated, and then has only the fields of its manifest.
-        new = as_typed(proposal.manifest, type(new), release)
+        new = typed_with_defaults(proposal.manifest, type(new), release)
     old_problems = set(invalid_settings(old)) if old else set()
     yield from (problem for problem in invalid_settings(new) if problem not in old_problems)
 
@@ -225,7 +225,7 @@ def _rule_violations(proposal: Proposal, release: Release) -> Iterator[RuleViola
     for violation in violations:
         if violation.is_absence and not proposal.has_all_fields:
             continue
-        if proposal.may_fill_in and is_placeholder(violation.subject):
+        if proposal.may_replace_variables and is_placeholder(violation.subject):
             continue
         is_new = (violation.steps, violation.why) not in old_violations
         if is_new and violation.steps not in reported_paths:
@@ -247,7 +247,7 @@ def _violations_in(document: Value, release: Release) -> list[RuleViolation]:
 
     violations = violations_in_release(release.minor)
     if release.is_assumed and violations:
-        for minor in (OLDEST, NEWEST):
+        for minor in (OLDEST_MINOR, NEWEST_MINOR):
             refused_paths = {violation.steps for violation in violations_in_release(minor)}
             violations = [violation for violation in violations if violation.steps in refused_paths]
     return violations

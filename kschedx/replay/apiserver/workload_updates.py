@@ -15,12 +15,12 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.quantity import canonical_quantity, to_nano
 from kschedx.model.api.release import Release
 from kschedx.model.api.schema import Value
-from kschedx.model.api.workloads.kruise import IN_PLACE, IN_PLACE_FIELDS, UNSEEN_CHANGE
-from kschedx.model.api.workloads.workload import CHANGED_FIELDS, Workload
+from kschedx.model.api.workloads.kruise import IN_PLACE, IN_PLACE_FIELDS, UNSEEN_CHANGE_ANNOTATION
+from kschedx.model.api.workloads.workload import CHANGED_FIELDS_ANNOTATION, Workload
 from kschedx.model.snapshot.admission.defaults import apply_defaults
-from kschedx.model.snapshot.admission.start_settings import START
+from kschedx.model.snapshot.admission.start_settings import START_ANNOTATION
 from kschedx.model.snapshot.admission.stored_template import changed_fields, normalize_spec
-from kschedx.model.snapshot.admission.unread_fields import as_written
+from kschedx.model.snapshot.admission.unread_fields import without_added_annotations
 from kschedx.model.snapshot.allow_list import apply_allow_list, apply_older_allow_list
 from kschedx.model.snapshot.files.convert import convert
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -30,7 +30,7 @@ _SAVED_LATER: Final = frozenset(
 )
 """The fields of a Job that older snapshot files may lack.
 
-A workload that has the annotation `START` is from a file that is new enough to have them.
+A workload with the annotation `START_ANNOTATION` is from a file that is new enough to have them.
 """
 
 
@@ -41,7 +41,7 @@ class _ChangedFields(NamedTuple):
     in_template: set[str]
 
 
-class Update(Record):
+class WorkloadUpdate(Record):
     """A stored workload with a new spec."""
 
     item: Object
@@ -53,13 +53,13 @@ class Update(Record):
     """Names of the fields in the workload's spec that change, such as "template"."""
     template_fields: tuple[str, ...] = ()
     """Names of the fields in the pod template that change, such as "env"."""
-    specs: tuple[tuple[Value, Value], ...] = ()
+    compared_specs: tuple[tuple[Value, Value], ...] = ()
     """The pairs of an old and a new spec whose comparison gave `fields`."""
-    stated: Value = field(default_factory=dict)
+    manifest_spec: Value = field(default_factory=dict)
     """The spec as the manifest has it."""
 
 
-def update_of(before: Object, live: Value, spec: Value, release: Release) -> Update:
+def update_of(before: Object, live: Value, spec: Value, release: Release) -> WorkloadUpdate:
     """Return the update of the workload `before` from its stored spec `live` to `spec`."""
     after: Any = apply_defaults(convert({"spec": spec}, type(before)), release)
     changed = _compare_specs(before, live, spec)
@@ -72,7 +72,7 @@ def update_of_saved(
     manifests: tuple[Value | None, Value],
     cluster: Snapshot,
     release: Release,
-) -> Update:
+) -> WorkloadUpdate:
     """Return the update of a workload of which a snapshot file has only some fields.
 
     `spec` is the merged spec, with those fields. `manifests` has the spec of the last manifest, or
@@ -101,7 +101,7 @@ def update_of_saved(
         new_workload = convert({"spec": manifest_spec}, kind)
         in_saved = _compare_specs(before, *saved_specs(last_workload, new_workload))
         covered = in_saved.outside_template
-        if START not in before.metadata.annotations:
+        if START_ANNOTATION not in before.metadata.annotations:
             covered = covered - _SAVED_LATER  # `as_saved` has left these out of the merged spec.
         changed = _ChangedFields(
             changed.outside_template | (in_manifests.outside_template - covered),
@@ -116,13 +116,13 @@ def _build_update(
     changed: _ChangedFields,
     compared_specs: tuple[tuple[Value, Value], ...],
     manifest_spec: Value,
-) -> Update:
+) -> WorkloadUpdate:
     template_fields = tuple(sorted(changed.in_template))
     fields = changed.outside_template
     if template_fields:
         fields = fields | {"template"}
     item = _with_spec(before, typed_spec, template_fields)
-    return Update(item, frozenset(fields), template_fields, compared_specs, manifest_spec)
+    return WorkloadUpdate(item, frozenset(fields), template_fields, compared_specs, manifest_spec)
 
 
 def as_saved(manifest: Object, stated: Value, stored: Object) -> Value:
@@ -131,7 +131,9 @@ def as_saved(manifest: Object, stated: Value, stored: Object) -> Value:
     `manifest` is the typed workload, and `stated` is its spec as it is written.
     """
     spec: Value = _with_empty_fields(_saved_spec(manifest), stated)
-    if START not in stored.metadata.annotations:  # older snapshots lack these, or parts of them
+    if (
+        START_ANNOTATION not in stored.metadata.annotations
+    ):  # older snapshots lack these, or parts of them
         return {name: part for name, part in spec.items() if name not in _SAVED_LATER}
     return spec
 
@@ -195,11 +197,15 @@ def _with_spec(before: Any, spec: Any, template_fields: tuple[str, ...]) -> Obje
     if isinstance(item, Workload) and (template_fields or item.templates != before.templates):
         if not template_fields:
             item = item.with_templates_of(before)
-        elif [*map(as_written, item.templates)] == [*map(as_written, before.templates)]:
+        elif [*map(without_added_annotations, item.templates)] == [
+            *map(without_added_annotations, before.templates)
+        ]:
             # Only fields that the typed template lacks have changed, so mark it as different.
-            item = item.with_template_annotation(CHANGED_FIELDS, join_names(template_fields))
+            item = item.with_template_annotation(
+                CHANGED_FIELDS_ANNOTATION, join_names(template_fields)
+            )
         # OpenKruise can update a pod in place, but only for some fields, such as the image.
         if item.pod_update_policy in IN_PLACE and not IN_PLACE_FIELDS.issuperset(template_fields):
-            item = item.with_template_annotation(UNSEEN_CHANGE, "true")
+            item = item.with_template_annotation(UNSEEN_CHANGE_ANNOTATION, "true")
     result: Object = before if item.spec == before.spec else item
     return result

@@ -19,9 +19,9 @@ from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import saved_options
 from kschedx.model.snapshot.allow_list import apply_allow_list
-from kschedx.model.snapshot.kinds import APPLIED
+from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 from kschedx.replay.apiserver.differences import FieldChange
-from kschedx.replay.apiserver.named import Named
+from kschedx.replay.apiserver.named import RequestedObject
 
 
 class DryRunResult(Record):
@@ -58,14 +58,14 @@ class Write(Record):
     old: Object | None
     new: Object | None
     """The typed object after the request; None if it is deleted or snapshots lack its kind."""
-    named: Named | None = None
+    named: RequestedObject | None = None
     """The object that was asked for, with the manifest if the request had one."""
     before: Value | None = None
     after: Value | None = None
     """The object after the request, with all known fields; None if it is deleted or not known."""
     compare: Callable[[], tuple[FieldChange, ...]] = tuple
     """A function that computes `changes`, so that the comparison runs only if it is needed."""
-    is_compared: bool = False
+    is_fully_compared: bool = False
     """Whether all fields were compared, with the stored object or with its last manifest."""
     problems: tuple[InvalidField, ...] = ()
     """The reasons why the server refuses the request or the workload's pods, or may do so."""
@@ -87,7 +87,7 @@ class Write(Record):
 
     @property
     def name(self) -> ObjectName:
-        return self.named.address if self.named else ObjectName.of(self.item)
+        return self.named.object_name if self.named else ObjectName.of(self.item)
 
     @property
     def item(self) -> Object:
@@ -128,18 +128,20 @@ class Write(Record):
     @property
     def is_unchanged(self) -> bool:
         """Whether the object is known to stay as it is."""
-        return self.is_compared and not self.changes and self.old == self.new
+        return self.is_fully_compared and not self.changes and self.old == self.new
 
     @property
     def may_be_unchanged(self) -> bool:
         """Whether no difference was found, although some fields may not have been compared."""
-        return self.is_unchanged or not (self.is_compared or self.changes_spec)
+        return self.is_unchanged or not (self.is_fully_compared or self.changes_spec)
 
     @property
     def may_hide_rollout(self) -> bool:
         """Whether a field that the input lacks, such as env, may change and start a rollout."""
-        can_roll_out = isinstance(self.old, Rollable) and isinstance(self.old, APPLIED) and self.new
-        return bool(can_roll_out) and not (self.is_compared or self.starts_rollout)
+        can_roll_out = (
+            isinstance(self.old, Rollable) and isinstance(self.old, APPLIED_WORKLOADS) and self.new
+        )
+        return bool(can_roll_out) and not (self.is_fully_compared or self.starts_rollout)
 
     @property
     def starts_rollout(self) -> bool:
@@ -159,7 +161,7 @@ class Write(Record):
         return replace(self.new, metadata=self.old.metadata) != self.old
 
     @property
-    def matters(self) -> bool:
+    def has_relevant_change(self) -> bool:
         """Whether the write changes anything that scheduling or a deploy tool reads."""
         if self.old is None or self.new is None or self.changes_spec:
             return self.changes_spec

@@ -50,7 +50,7 @@ class AddedNode(Record):
     """The time for which the autoscaler waits before it orders the node."""
     is_contested: bool = False
     """Whether chance may matter, because pods compete for a limited number of new nodes."""
-    doubt: str = ""
+    unknown_group: str = ""
     """The name of a node group with unknown nodes that may be grown instead; usually empty."""
 
     @property
@@ -59,7 +59,7 @@ class AddedNode(Record):
         return self.like is not self.node
 
 
-def new_names(cluster: ClusterView) -> Iterator[str]:
+def unused_node_names(cluster: ClusterView) -> Iterator[str]:
     """Yield node names that the cluster does not use yet: "new-1", "new-2" and so on."""
     names = (f"new-{number}" for number in count(1))
     return (name for name in names if name not in cluster.nodes)

@@ -17,7 +17,7 @@ from kschedx.model.api.selectors import EXISTS, IN, NodeSelectorRequirement
 from kschedx.model.ecosystem.karpenter import (
     AWS,
     CAPACITY_TYPE,
-    CORE,
+    CORE_LABELS,
     INITIALIZED,
     INSTANCE_TYPE,
     INSTANCE_TYPE_LABELS,
@@ -45,7 +45,7 @@ class Catalogue(Record):
     machines: tuple[ParsedInstanceType, ...]
     source: Why
     """The note that says where the instance types came from."""
-    partial: frozenset[str] = frozenset()
+    incomplete_pools: frozenset[str] = frozenset()
     """Names of the NodePools whose list of instance types is incomplete.
 
     If no listed type suits a pod, Karpenter may still know one that does.
@@ -241,7 +241,7 @@ def _instance_type_labels(node: Node) -> Iterable[NodeSelectorRequirement]:
     for label in sorted(INSTANCE_TYPE_LABELS - _LABELS_SET_ELSEWHERE):
         if label in node.labels:
             yield NodeSelectorRequirement(label, IN, (node.labels[label],))
-        elif label in CORE:
+        elif label in CORE_LABELS:
             yield NodeSelectorRequirement(label, EXISTS)
 
 

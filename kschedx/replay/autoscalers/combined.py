@@ -37,11 +37,11 @@ class TwoAutoscalers(Autoscaler):
 
     def answer(self, pod: Pod) -> ScaleUp:
         first = self._first.answer(pod)
-        if first.adds:
+        if first.adds_node:
             return first
         second = self._second_model.answer(pod)
         if _closeness(second) > _closeness(first):
-            return second if second.adds else replace(second, other=first)
+            return second if second.adds_node else replace(second, other=first)
         return replace(first, other=second)
 
     def shortfalls(self, pod: Pod) -> Iterator[NodePoolShortfall]:
@@ -73,4 +73,4 @@ def _closeness(answer: ScaleUp) -> tuple[bool, bool, bool]:
     "Adds a node" ranks highest, then "may add a node", then "adds no node". In a tie, an answer
     ranks higher if only a limit or a fault prevents the new node.
     """
-    return answer.adds is True, answer.adds is None, answer.obstacle is not None
+    return answer.adds_node is True, answer.adds_node is None, answer.obstacle is not None

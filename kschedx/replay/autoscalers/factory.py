@@ -14,7 +14,7 @@ from typing import Final
 
 from kschedx.base.record import Record
 from kschedx.base.words import OnProgress, no_progress
-from kschedx.model.api.cluster_autoscaler import STATUS_MAP
+from kschedx.model.api.cluster_autoscaler import STATUS_CONFIG_MAP
 from kschedx.model.api.core import ConfigMap
 from kschedx.model.api.karpenter import NodePool
 from kschedx.model.api.node import Node
@@ -37,7 +37,7 @@ AutoscalerFactory = Callable[[ClusterView], Autoscaler]
 class Autoscaling(Record):
     """A factory for the cluster's autoscaler, and the time that its new nodes need to start."""
 
-    of: AutoscalerFactory
+    model_for: AutoscalerFactory
     """The function that returns the autoscaler's model for a state of the cluster."""
     node_start_seconds: Seconds
     """Time from the autoscaler's decision until the new node is ready."""
@@ -132,7 +132,7 @@ def _has_cluster_autoscaler_signs(snapshot: Snapshot) -> bool:
     """
     for config_map in snapshot.all(ConfigMap).values():
         # Releases before 1.30 write their status as plain text, which `read_status` cannot parse.
-        if config_map.name == STATUS_MAP and read_status(config_map.data) is None:
+        if config_map.name == STATUS_CONFIG_MAP and read_status(config_map.data) is None:
             return True
     nodes = snapshot.all(Node).values()
     if any(taint.key in AUTOSCALER_TAINTS for node in nodes for taint in node.spec.taints):

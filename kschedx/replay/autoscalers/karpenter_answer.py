@@ -18,7 +18,7 @@ from kschedx.base.work import extra_work_limit
 from kschedx.model.api.karpenter import READY_CONDITIONS, NodePool, NodePoolCondition
 from kschedx.model.api.node import PREFER_NO_SCHEDULE, Node
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.daemon_pods import first_pods
+from kschedx.model.cluster.daemon_pods import initial_pods_of_node
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.karpenter import INSTANCE_TYPE, NODE_POOL
@@ -28,24 +28,24 @@ from kschedx.replay.autoscalers.autoscaler import (
     AddedNode,
     Autoscaler,
     mark_unschedulable,
-    new_names,
+    unused_node_names,
 )
 from kschedx.replay.autoscalers.catalogue import Catalogue
 from kschedx.replay.autoscalers.karpenter import upstream_messages as messages
 from kschedx.replay.autoscalers.karpenter.launches import Launches
 from kschedx.replay.autoscalers.karpenter.machines import UNPRICED, sort_by_price
 from kschedx.replay.autoscalers.karpenter.own_pools import own_pools
-from kschedx.replay.autoscalers.karpenter.passes import is_limited, passes
-from kschedx.replay.autoscalers.karpenter.planned import PlannedNode, node_of, started_node
+from kschedx.replay.autoscalers.karpenter.passes import is_caused_by_limits, successive_passes
+from kschedx.replay.autoscalers.karpenter.planned import PlannedNode, launched_node, started_node
 from kschedx.replay.autoscalers.karpenter.pool_answers import PoolAnswers
-from kschedx.replay.autoscalers.karpenter.provisioner import Plan, Provisioner, request_of
+from kschedx.replay.autoscalers.karpenter.provisioner import Plan, Provisioner, pod_to_provision
 from kschedx.replay.autoscalers.karpenter.refusals import LimitReached, NoInstanceType
 from kschedx.replay.autoscalers.karpenter.state import StateNode
 from kschedx.replay.autoscalers.karpenter.topology_group import untolerated_taints
 from kschedx.replay.autoscalers.karpenter.unknown_labels import doubtful_label
 from kschedx.replay.autoscalers.karpenter.volumes import unread_kind
 from kschedx.replay.autoscalers.reasons import Reason, Why
-from kschedx.replay.autoscalers.rejection import rejection
+from kschedx.replay.autoscalers.rejection import scheduler_rejection
 from kschedx.replay.autoscalers.scale_up import (
     IGNORES_DAEMON_PODS,
     ExpectedNode,
@@ -83,13 +83,13 @@ class _Planning:
     def _all_passes(self) -> list[Plan]:
         """The first pass and those that follow it, as far as the limit on work allows."""
         is_out_of_work = extra_work_limit()
-        plans = passes(self._karpenter.plan, self.snapshot, self.first)
+        plans = successive_passes(self._karpenter.plan, self.snapshot, self.first)
         return list(takewhile(lambda plan: plan is self.first or not is_out_of_work(), plans))
 
     def deciding_pass(self, pod: Pod) -> Plan:
         """Return the pass that plans a node for the pod, or else the last one that refuses it."""
         # A later pass can only help a pod that was refused because of a NodePool's limits.
-        if not any(map(is_limited, self.first.refusals_of(pod).values())):
+        if not any(map(is_caused_by_limits, self.first.refusals_of(pod).values())):
             return self.first
         refusing = [plan for plan in self._all_passes if pod.key in plan.refused]
         return next((plan for plan in self._all_passes if plan.new_node_for(pod)), refusing[-1])
@@ -187,7 +187,7 @@ class KarpenterAnswers(Autoscaler):
         other_obstacles = frozenset(
             Obstacle.LIMIT
             for name, refusal in plan.refusals_of(pod).items()
-            if name not in own_names and is_limited(refusal)
+            if name not in own_names and is_caused_by_limits(refusal)
         )
         base = ScaleUp(
             KARPENTER,
@@ -241,7 +241,7 @@ class KarpenterAnswers(Autoscaler):
             return replace(base, reason=reason)
 
         pools = PoolAnswers(
-            request_of(pod, snapshot, karpenter.provisioner.settings),
+            pod_to_provision(pod, snapshot, karpenter.provisioner.settings),
             plan,
             base.own_pools,
             snapshot,
@@ -257,7 +257,7 @@ class KarpenterAnswers(Autoscaler):
         return replace(base, answers=answers, retries=retries, notes=notes)
 
     def shortfalls(self, pod: Pod) -> Iterator[NodePoolShortfall]:
-        from kschedx.replay.autoscalers.karpenter.needs import NodePoolNeeds
+        from kschedx.replay.autoscalers.karpenter.needs import NodePoolChangeSearch
 
         pods = [pod, *self._waiting_siblings(pod)]
         planning = self._planning(pods)
@@ -268,11 +268,13 @@ class KarpenterAnswers(Autoscaler):
             return
         node_pools = planning.snapshot.all(NodePool)
         for pool in own_pools(node_pools.values(), pod):
-            room_in_limits = planning.first.left.get(pool.name)  # None if the pool is unusable
+            room_in_limits = planning.first.unused_limits.get(
+                pool.name
+            )  # None if the pool is unusable
             sold_out = self._launches.sold_out.get(pool.name)
             if room_in_limits is None or not pool.suits or pool.name in self._launches.failures:
                 continue
-            needs = NodePoolNeeds(
+            needs = NodePoolChangeSearch(
                 node_pools[pool.name],
                 refused,
                 planning.snapshot,
@@ -302,7 +304,7 @@ class KarpenterAnswers(Autoscaler):
         """Return the nodes that are starting for these pods, and those that Karpenter would add."""
         snapshot = self._cluster.snapshot.with_objects(map(mark_unschedulable, pods))
         plan = self._karpenter.plan(snapshot)
-        names = new_names(self._cluster)
+        names = unused_node_names(self._cluster)
         starting = self._starting_machines(plan, pods)
 
         nodes_with_pod_keys: list[tuple[Node, list[str]]] = []
@@ -311,11 +313,11 @@ class KarpenterAnswers(Autoscaler):
             if machine.claim is not None and not self._launches.is_late(machine.claim):
                 keys = [key for key, its_machine in starting.items() if its_machine is machine]
                 nodes_with_pod_keys.append((started_node(machine), keys))
-        for planned in plan.new:
+        for planned in plan.new_nodes:
             keys = [pod.key for pod in planned.pods if pod.key not in starting]
             fails = any(self._launches.failure_for(key, planned.template.name) for key in keys)
             if keys and not (fails or self._doubtful_label(planned)):
-                nodes_with_pod_keys.append((node_of(planned, next(names)), keys))
+                nodes_with_pod_keys.append((launched_node(planned, next(names)), keys))
         return [
             AddedNode(node, like=node, pods=tuple(keys))
             for node, keys in nodes_with_pod_keys
@@ -335,10 +337,10 @@ class KarpenterAnswers(Autoscaler):
         """Return why the scheduler would reject the new node for the pod; None if it would not."""
         if Ability.FILTER_NODE not in self._scheduler.abilities:
             return None
-        new_node = node_of(node, next(new_names(self._cluster)))
-        daemon_pods = first_pods(new_node, NodeView(new_node), self._cluster)
+        new_node = launched_node(node, next(unused_node_names(self._cluster)))
+        daemon_pods = initial_pods_of_node(new_node, NodeView(new_node), self._cluster)
         with_new_node = self._cluster.with_objects([new_node, *daemon_pods])
-        why = rejection(pod, new_node.name, with_new_node, self._scheduler)
+        why = scheduler_rejection(pod, new_node.name, with_new_node, self._scheduler)
         return why and Why.SCHEDULER_REJECTS.of(reason=why)
 
     def _starting_machines(self, plan: Plan, pods: Sequence[Pod]) -> Mapping[str, StateNode]:
@@ -407,7 +409,7 @@ def _why_ignored(plan: Plan, pod: Pod, snapshot: Snapshot) -> Reason | None:
     if rejection_message == messages.AVOIDS_KARPENTER:
         return Reason(Why.AVOIDS_KARPENTER)
     if rejection_message:
-        return Why.INVALID_POD.of(error=messages.rejection(pod, snapshot, label_help=""))
+        return Why.INVALID_POD.of(error=messages.pod_validation_error(pod, snapshot, label_help=""))
     if pod.key in plan.not_considered:
         is_nominated = pod.status.nominated_node_name
         return Reason(Why.AWAITS_PREEMPTION) if is_nominated else IGNORES_DAEMON_PODS

@@ -14,7 +14,9 @@ from kschedx.replay.engine.scheduler import Scheduler
 from kschedx.replay.engine.traces import PluginResult
 
 
-def rejection(pod: Pod, node: str, cluster: ClusterView, scheduler: Scheduler) -> Reason | None:
+def scheduler_rejection(
+    pod: Pod, node: str, cluster: ClusterView, scheduler: Scheduler
+) -> Reason | None:
     """Return why the scheduler rejects the node named `node` for the pod; None if the pod fits."""
     try:
         rules = scheduler.rules(cluster.view(pod), cluster)

@@ -17,7 +17,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.ecosystem.event_phrases import Meaning, phrases_in
 from kschedx.replay.autoscalers.reasons import Reason, Why
 
-OTHERS: Final = "(others)"
+OTHER_GROUPS: Final = "(others)"
 """The placeholder name for node groups that the snapshot does not show."""
 IGNORES_DAEMON_PODS: Final = Reason(Why.DAEMON_POD)
 
@@ -98,7 +98,7 @@ class ScaleUp(Record):
 
     autoscaler: str
     """The autoscaler's name: "Karpenter" or "Cluster Autoscaler"."""
-    reported: bool = True
+    knows_groups: bool = True
     """Whether the snapshot shows which node groups the autoscaler may scale up."""
     node: ExpectedNode | None = None
     """The node that the autoscaler would add; None if it adds none, or if that is unknown."""
@@ -124,17 +124,17 @@ class ScaleUp(Record):
     """The answer of the cluster's second autoscaler, if neither adds a node."""
 
     @property
-    def adds(self) -> bool | None:
+    def adds_node(self) -> bool | None:
         """Whether the autoscaler would add a node that runs the pod; None if that is uncertain."""
         if self.node is not None:
-            return True if self.reported and not self.trouble else None
+            return True if self.knows_groups and not self.trouble else None
         undecided = any(not answer.decided for answer in self.answers)
         return None if undecided and not self.reason else False
 
     @property
     def undecided(self) -> bool:
         """Whether too little is known to say if the autoscaler adds a node for the pod."""
-        return self.adds is None and not self.trouble
+        return self.adds_node is None and not self.trouble
 
     @property
     def obstacle(self) -> Obstacle | None:
@@ -142,11 +142,11 @@ class ScaleUp(Record):
         if self.node is not None:
             failure = self.trouble if self.retries else None
             return obstacle_in(str(failure.values.get("error", ""))) if failure else None
-        nearest = self.nearest
+        nearest = self.likeliest_group
         return nearest.obstacle if nearest is not None and not self.reason else None
 
     @property
-    def nearest(self) -> GroupAnswer | None:
+    def likeliest_group(self) -> GroupAnswer | None:
         """The answer of the group that is most likely to add a node; None if there is no group."""
 
         def likelihood(answer: GroupAnswer) -> tuple[bool, bool, bool, int]:

@@ -7,10 +7,10 @@ such a shortfall, kschedx builds the fix that it suggests: a patch of the NodePo
 from kschedx.base.record import Record
 
 
-class MoreValues(Record):
+class WidenedRequirement(Record):
     """The values of a label that pods need, and that a requirement of a NodePool excludes."""
 
-    place: int
+    index: int
     """The index of the requirement in the NodePool's list of requirements."""
     label: str
     added: tuple[str, ...]
@@ -23,7 +23,7 @@ class NodePoolShortfall(Record):
     """What a NodePool lacks to add nodes for all pods that wait for it."""
 
     node_pool: str
-    requirements: tuple[MoreValues, ...]
+    requirements: tuple[WidenedRequirement, ...]
     """The requirements that have to allow more values."""
     limits: tuple[tuple[str, str], ...]
     """Each limit that is too low, as (resource, the lowest quantity that is enough)."""

@@ -210,7 +210,7 @@ class Attempt(Record, dict=True):
     @cached_property
     def feasible(self) -> tuple[str, ...]:
         """Names of the nodes that the pod fits, in the cluster's node order."""
-        return self.grouped.with_outcome(FITS)
+        return self.grouped.nodes_with_outcome(FITS)
 
     @cached_property
     def outcome(self) -> FilterResult:

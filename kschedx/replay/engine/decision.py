@@ -54,7 +54,7 @@ def rejecting_plugins(attempt: Attempt) -> frozenset[str]:
         prefilter_plugin = {attempt.prefilter.plugin} - {""}
         return frozenset({*prefilter_plugin, *attempt.narrowed_by})
     # The real scheduler stops at the first plugin that rejects a node.
-    first_verdicts = (group.like.first for group in attempt.grouped.alike)
+    first_verdicts = (group.template.reported_verdict for group in attempt.grouped.alike)
     plugins = (verdict.plugin for verdict in first_verdicts if verdict is not None)
     return frozenset({*plugins, *attempt.narrowed_by})
 
@@ -67,7 +67,7 @@ def node_counts_by_cause(attempt: Attempt) -> dict[str, int]:
     counts = Counter[str]()
     # The nodes of a group reject the pod in the same way, and `group.like` stands for them all.
     for group in attempt.grouped.alike:
-        if first_verdict := group.like.first:
+        if first_verdict := group.template.reported_verdict:
             node_count = len(group.causes)  # it has one entry for each node
             counts.update({cause.subject(): node_count for cause in first_verdict.causes})
     return sort_by_count(counts)

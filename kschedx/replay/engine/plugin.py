@@ -152,7 +152,7 @@ class FilterPlugin(Plugin):
 
         Only one node of each group is then filtered. Nodes that the plugin accepts may be left out.
         """
-        return cluster.index.singly  # each node in a group of its own
+        return cluster.index.one_per_group  # each node in a group of its own
 
     def add_details(self, state: Any, node: NodeView, causes: Sequence[Cause]) -> Sequence[Cause]:
         """Return `causes` with details added for display."""

@@ -15,7 +15,7 @@ from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.engine.causes.cause import FilterResult
-from kschedx.replay.engine.causes.placement import NodesNotSatisfying
+from kschedx.replay.engine.causes.placement import ExcludedByPreFilter
 from kschedx.replay.engine.plugin import CycleError
 from kschedx.replay.engine.traces import NodeTrace, PluginResult, Traces
 
@@ -117,7 +117,7 @@ class Rules:
             return (self._excluded_verdict(),)
         return verdicts
 
-    def drift_on(
+    def verdicts_on_own_node(
         self, node: NodeView, *, removed: tuple[PodView, ...] = ()
     ) -> tuple[PluginResult, ...]:
         """Return the reasons why a running pod would be rejected if it were scheduled again.
@@ -136,7 +136,7 @@ class Rules:
 
     def _excluded_verdict(self) -> PluginResult:
         """Return the verdict for a node that PreFilter has left out of the search."""
-        return PluginResult("", (NodesNotSatisfying(self.narrowed_by),))
+        return PluginResult("", (ExcludedByPreFilter(self.narrowed_by),))
 
 
 class IgnoredRejection(Record):

@@ -67,7 +67,7 @@ class NodeTrace(Record):
         return causes
 
     @property
-    def first(self) -> PluginResult | None:
+    def reported_verdict(self) -> PluginResult | None:
         """The verdict that the real scheduler reports, which is the first rejection.
 
         If no plugin rejects the pod, this is the first verdict that says "not checked". It is None
@@ -81,7 +81,7 @@ class NodeTrace(Record):
 
     @property
     def outcome(self) -> FilterResult:
-        first = self.first
+        first = self.reported_verdict
         return FITS if first is None else first.outcome
 
 
@@ -92,14 +92,14 @@ C = TypeVar("C", bound=Cause)
 class AlikeNodes(Record, dict=True, eq=False):
     """A group of nodes with the same causes in the same order, apart from the amounts in them."""
 
-    like: NodeTrace
+    template: NodeTrace
     """A template for the traces of the group's nodes: it has the same plugins and kinds of causes.
 
     Do not rely on its node name or its amounts. Use `example` or `trace_of` for those.
     """
     causes: dict[str, tuple[Cause, ...]]
     """The causes on each node, by node name, in the cluster's node order."""
-    places: list[int]
+    positions: list[int]
     """The position of each of these nodes among all evaluated nodes."""
 
     @cached_property
@@ -109,15 +109,15 @@ class AlikeNodes(Record, dict=True, eq=False):
 
     def trace_of(self, node: str) -> NodeTrace:
         """Build the trace of one node of the group from the template and the node's own causes."""
-        if node == self.like.node:
-            return self.like
+        if node == self.template.node:
+            return self.template
         # The node's causes are stored flat. Each plugin takes as many as it has in the template.
         node_causes = iter(self.causes[node])
         verdicts = [
             PluginResult(verdict.plugin, tuple(islice(node_causes, len(verdict.causes))))
-            for verdict in self.like.verdicts
+            for verdict in self.template.verdicts
         ]
-        return NodeTrace(node, tuple(verdicts), self.like.fits_without_nominated)
+        return NodeTrace(node, tuple(verdicts), self.template.fits_without_nominated)
 
     def cause_at(self, index: int) -> Mapping[str, Cause]:
         """Return each node's counterpart of `example.causes[index]`, by node name."""
@@ -138,14 +138,15 @@ _Row = tuple[int, str, Hashable, tuple[Cause, ...]]
 def _group_nodes(rows: Iterable[_Row], template_of: Callable[[str], NodeTrace]) -> list[AlikeNodes]:
     """Group the nodes with equal keys.
 
-    `template_of` is called with the name of each group's first node, and gives `AlikeNodes.like`.
+    `template_of` is called with the name of each group's first node, and gives
+    `AlikeNodes.template`.
     """
     groups: dict[Hashable, AlikeNodes] = {}
     for position, name, key, causes in rows:
         group = groups.get(key)
         if group is None:
             group = groups[key] = AlikeNodes(template_of(name), {}, [])
-        group.places.append(position)
+        group.positions.append(position)
         group.causes[name] = causes
     return list(groups.values())
 
@@ -227,12 +228,12 @@ class Traces(Mapping[str, NodeTrace]):
         """The causes on each node, by node name."""
         return self.merge([(group, group.causes) for group in self.alike])
 
-    def with_outcome(self, outcome: FilterResult) -> tuple[str, ...]:
+    def nodes_with_outcome(self, outcome: FilterResult) -> tuple[str, ...]:
         """Return the names of the nodes that have this outcome, in the cluster's order."""
-        return self.nodes_in(group for group in self.alike if group.like.outcome is outcome)
+        return self.nodes_in(group for group in self.alike if group.template.outcome is outcome)
 
     @cached_property
-    def insufficient(self) -> Mapping[str, Mapping[str, InsufficientResource]]:
+    def insufficient_by_resource(self) -> Mapping[str, Mapping[str, InsufficientResource]]:
         """The causes that report too little of a resource, by resource and node, in no order."""
         by_resource: dict[str, dict[str, Any]] = {}
         for group in self.alike:
@@ -241,7 +242,7 @@ class Traces(Mapping[str, NodeTrace]):
                     by_resource.setdefault(cause.resource, {}).update(group.cause_at(index))
         return by_resource
 
-    def examples(self, kind: type[C]) -> list[C]:
+    def example_causes(self, kind: type[C]) -> list[C]:
         """Return the causes of this type on the first node of each group."""
         return [c for group in self.alike for c in group.example.causes if isinstance(c, kind)]
 
@@ -257,10 +258,10 @@ class Traces(Mapping[str, NodeTrace]):
             # A node's key has one bool for each set, which tells whether the node is in that set.
             memberships = (map(names.__contains__, group.causes) for names in sets)
             keys = zip(*memberships, strict=True)
-            rows = zip(group.places, group.causes, keys, group.causes.values(), strict=True)
-            return _group_nodes(rows, lambda _: group.like)
+            rows = zip(group.positions, group.causes, keys, group.causes.values(), strict=True)
+            return _group_nodes(rows, lambda _: group.template)
 
-        return sorted(chain(*map(split, self.alike)), key=lambda group: group.places[0])
+        return sorted(chain(*map(split, self.alike)), key=lambda group: group.positions[0])
 
     def merge(self, parts: Sequence[tuple[AlikeNodes, Mapping[str, T]]]) -> Mapping[str, T]:
         """Merge pairs of (group, value by node name) into one mapping in the cluster's order."""
@@ -276,10 +277,10 @@ class Traces(Mapping[str, NodeTrace]):
     def nodes_in(self, groups: Iterable[AlikeNodes]) -> tuple[str, ...]:
         """Return the names of the nodes in these groups, in the cluster's order."""
         wanted = frozenset(groups)
-        if sum([len(group.places) for group in wanted]) == len(self):
+        if sum([len(group.positions) for group in wanted]) == len(self):
             return self._names_in_order
         if wanted not in self._nodes_in:  # an explanation asks for the same groups several times
-            positions = sorted(chain.from_iterable(group.places for group in wanted))
+            positions = sorted(chain.from_iterable(group.positions for group in wanted))
             self._nodes_in[wanted] = tuple(map(self._names_in_order.__getitem__, positions))
         return self._nodes_in[wanted]
 

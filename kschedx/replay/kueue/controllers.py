@@ -25,7 +25,7 @@ from kschedx.model.api.kueue import (
     LocalQueue,
     ResourceFlavor,
 )
-from kschedx.model.api.optional import GATED_BY
+from kschedx.model.api.optional import GATED_BY_ANNOTATION
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.kueue.cycle import settle
 from kschedx.replay.kueue.queues import Applicant, ClusterQueueState, CohortTree
@@ -53,7 +53,7 @@ class KueueState:
         self.snapshot = snapshot
         self.settings = settings
         self.queues: dict[str, ClusterQueueState] = {}
-        self.circular: set[str] = set()
+        self.queues_in_cohort_cycle: set[str] = set()
         """The names of the ClusterQueues whose cohorts form a cycle. They are not replayed."""
         self.trees: dict[QuotaNode, CohortTree] = {}
         """The trees of cohorts and ClusterQueues, by their root."""
@@ -89,7 +89,7 @@ class KueueState:
         evicted = [
             applicant
             for applicant in self.applicants.values()
-            if applicant.eviction and applicant.held is not None
+            if applicant.eviction and applicant.held_pod_sets is not None
         ]
         for applicant in self.applicants.values():
             applicant.victims = {}
@@ -100,9 +100,9 @@ class KueueState:
                 local_queue = self.local_queue(applicant.workload)
                 # Quota that comes back from a stopped LocalQueue does not make Kueue retry others.
                 is_running = local_queue is not None and local_queue.spec.stop_policy == NOT_STOPPED
-                queue.tree.wakes |= is_running
-                queue.tree.reconciles |= queue.nested
-            applicant.held = None
+                queue.tree.needs_wake |= is_running
+                queue.tree.needs_reconcile |= queue.is_in_nested_cohort
+            applicant.held_pod_sets = None
             applicant.last_try = None
             applicant.checks = ()
             self._enqueue(applicant, applicant.eviction.reason if applicant.eviction else "")
@@ -112,7 +112,7 @@ class KueueState:
         return self.snapshot.get(LocalQueue, f"{workload.namespace}/{workload.spec.queue_name}")
 
     def _build_trees(self, cohort_specs: Mapping[str, CohortSpec]) -> None:
-        """Link the ClusterQueues and cohorts, and fill `queues`, `circular` and `trees`."""
+        """Link the ClusterQueues and cohorts; fill `queues`, `queues_in_cohort_cycle`, `trees`."""
         cluster_queues = sorted(self.snapshot.all(ClusterQueue).items())
         # A cohort needs no Cohort object: it is enough that a ClusterQueue names it.
         cohort_names = {*cohort_specs, *(item.spec.cohort_name for _, item in cluster_queues)}
@@ -124,7 +124,7 @@ class KueueState:
             if parent := cohorts.get(item.spec.cohort_name):
                 queue.join(parent, active=not queue.inactive)
             elif item.spec.cohort_name:
-                self.circular.add(name)
+                self.queues_in_cohort_cycle.add(name)
         # The deepest cohorts join first, because each passes its children's quota on to its parent.
         for name in sorted(depths, key=lambda name: -depths[name]):
             if depths[name]:
@@ -133,7 +133,7 @@ class KueueState:
         for name, queue in self.queues.items():
             root = queue.path[-1]
             queue.tree = self.trees.setdefault(root, CohortTree(root, self.settings, flavors))
-            if not queue.inactive and name not in self.circular:
+            if not queue.inactive and name not in self.queues_in_cohort_cycle:
                 queue.tree.queues.append(queue)
 
     def _find_inactivity_reasons(self, cluster_queue: ClusterQueue) -> Iterator[Inactivity]:
@@ -181,7 +181,7 @@ class KueueState:
             if evicted.reason == "AdmissionCheck" or (
                 evicted.reason == "PodsReadyTimeout" and strategy.timestamp == "Eviction"
             ):
-                applicant.queued = _epoch_seconds(evicted.last_transition_time)
+                applicant.queued_at = _epoch_seconds(evicted.last_transition_time)
         reserved = status.condition("QuotaReserved", "True")
         if reserved and self._keep_quota(applicant, _epoch_seconds(reserved.last_transition_time)):
             return applicant
@@ -217,9 +217,9 @@ class KueueState:
         if reasons and applicant.eviction is None:
             applicant.eviction = WorkloadEviction(reasons[0])
 
-        applicant.held = tuple(held_quota(workload))
+        applicant.held_pod_sets = tuple(held_quota(workload))
         if queue and workload.spec.active:
-            queue.hold(applicant, applicant.held, reserved_at)
+            queue.reserve_quota(applicant, applicant.held_pod_sets, reserved_at)
         return True
 
     def _enqueue(self, applicant: Applicant, eviction_reason: str) -> None:
@@ -238,7 +238,7 @@ class KueueState:
         is_delayed = _epoch_seconds(workload.status.requeue_state.requeue_at) > self.now
         may_be_requeued = eviction_reason in ("", *_REQUEUED_AFTER)
         backoff = QueueObstacle.BACKOFF if is_delayed or not may_be_requeued else None
-        applicant.barred = queue_obstacle or workload_obstacle or backoff
+        applicant.barred_by = queue_obstacle or workload_obstacle or backoff
         if queue:
             applicant.namespace_matches = self._admits_namespace(queue, workload.namespace)
             # With any other obstacle, the Workload is listed in its queue but is never tried.
@@ -259,7 +259,7 @@ class KueueState:
             wanted.append(PodSetQuota(pod_set.name, count, demand.times(count)))
             shapes.append((pod_set.name, count, pod_set.min_count, demand.shape))
         applicant.demands = tuple(demands)
-        applicant.wanted = tuple(wanted)
+        applicant.wanted_pod_sets = tuple(wanted)
         applicant.shape = (applicant.priority, *shapes)
 
     def _queue_obstacle(
@@ -282,7 +282,7 @@ class KueueState:
             return QueueObstacle.NO_CLUSTER_QUEUE if was_read else QueueObstacle.NOT_READ
         if queue.inactive:
             return QueueObstacle.CLUSTER_QUEUE_INACTIVE
-        return QueueObstacle.NOT_READ if queue.name in self.circular else None
+        return QueueObstacle.NOT_READ if queue.name in self.queues_in_cohort_cycle else None
 
     def _admits_namespace(self, queue: ClusterQueueState, name: str) -> bool:
         """Return whether the queue's namespaceSelector matches the namespace with this name.
@@ -296,16 +296,16 @@ class KueueState:
             # The API server puts this label on every namespace.
             labels = {"kubernetes.io/metadata.name": name, **stated_labels}
             try:
-                matches = selectors.parse(selector).matches(labels)
+                matches = selectors.parse_label_selector(selector).matches(labels)
             except selectors.SelectorError:
                 matches = False
             if not matches and namespace is None:
-                matches = needs_labels(queue)
+                matches = needs_namespace_labels(queue)
             self._namespace_matches[queue, name] = matches
         return self._namespace_matches[queue, name]
 
 
-def needs_labels(queue: ClusterQueueState) -> bool:
+def needs_namespace_labels(queue: ClusterQueueState) -> bool:
     """Return whether a queue's namespaceSelector reads more than the name of a namespace."""
     selector = queue.spec.namespace_selector
     if not selector:
@@ -354,7 +354,7 @@ def _workload_obstacle(workload: KueueWorkload) -> QueueObstacle | None:
     """Return what in the Workload itself keeps it out of its queue; None if nothing does."""
     if not workload.spec.active:
         return QueueObstacle.DEACTIVATED
-    if workload.metadata.annotations.get(GATED_BY):
+    if workload.metadata.annotations.get(GATED_BY_ANNOTATION):
         return QueueObstacle.GATED
     not_reserved = workload.status.condition("QuotaReserved", "False")
     awaits_replacement = workload.status.condition("WaitingForReplacementPods", "True")

@@ -19,9 +19,9 @@ from typing import Final, NamedTuple
 from kschedx.base.record import replace
 from kschedx.base.work import Units, charge_work, stop_if_out_of_work
 from kschedx.replay.kueue.flavors import FlavorChoice, nominate
-from kschedx.replay.kueue.preemption import PreemptionTarget, without
+from kschedx.replay.kueue.preemption import PreemptionTarget, assume_evicted
 from kschedx.replay.kueue.queues import Applicant, ClusterQueueState, CohortTree
-from kschedx.replay.kueue.quota import QuotaNode, members_above
+from kschedx.replay.kueue.quota import QuotaNode, children_leading_to
 from kschedx.replay.kueue.results import QueueObstacle, Slot, Usage, WorkloadEviction
 
 MAX_IDLE_CYCLES: Final = 120
@@ -47,12 +47,12 @@ def settle(tree: CohortTree, now: float) -> None:
     """
     while True:
         _run_cycles_until_they_repeat(tree, now)
-        if tree.reconciles:
+        if tree.needs_reconcile:
             for queue in tree.queues:
                 queue.generation += 1
-        should_wake = tree.wakes or tree.reconciles
-        tree.wakes = False
-        tree.reconciles = False
+        should_wake = tree.needs_wake or tree.needs_reconcile
+        tree.needs_wake = False
+        tree.needs_reconcile = False
         if not should_wake:
             return
         woken = [queue.wake() for queue in tree.queues]
@@ -109,7 +109,7 @@ def _nominate_head(applicant: Applicant, queue: ClusterQueueState) -> QueueHead:
         applicant.starts = {}
     applicant.tried_at = tree.cycles, queue.generation
     search = partial(nominate, applicant, queue, applicant.starts)
-    choice = tree.remember((applicant, *applicant.starts.items()), search)
+    choice = tree.cached((applicant, *applicant.starts.items()), search)
     return QueueHead(applicant, queue, choice)
 
 
@@ -133,7 +133,7 @@ class _AdmissionCycle:
         decisions += [(head, self._decide(*head)) for head in self._order_heads(contenders)]
         # The claims were only provisional. `_apply` books the quota of the admitted heads.
         for _, queue, usage in self.claims:
-            queue.add(usage, -1)
+            queue.add_usage(usage, -1)
         progress = [self._apply(*head, obstacle) for head, obstacle in decisions]
         return any(progress)
 
@@ -144,8 +144,10 @@ class _AdmissionCycle:
         """
         if self.tree.settings.fair_sharing is None:
             # Heads that need not borrow go first. Their level is 0.
-            return sorted(heads, key=lambda head: (head.choice.level, head.applicant.order()))
-        members = members_above(head.queue for head in heads)
+            return sorted(
+                heads, key=lambda head: (head.choice.borrowing_level, head.applicant.queue_order())
+            )
+        members = children_leading_to(head.queue for head in heads)
         return _fair_order(self.tree.root, members, {head.queue: head for head in heads})
 
     def _decide(
@@ -179,7 +181,7 @@ class _AdmissionCycle:
                 return QueueObstacle.QUOTA_TAKEN
             self.targets += choice.targets
             self.preemptors |= {target.victim: applicant.key for target in choice.targets}
-        queue.add(usage)
+        queue.add_usage(usage)
         self.claims.append((applicant, queue, usage))
         return obstacle
 
@@ -210,22 +212,22 @@ class _AdmissionCycle:
         if obstacle is None:
             queue.dequeue(applicant)
             applicant.eviction = None
-            applicant.queued = applicant.created
+            applicant.queued_at = applicant.created
             applicant.checks = queue.checks_for(result.pod_sets)
-            queue.hold(applicant, result.pod_sets, self.now)
-            self.tree.reconciles |= queue.nested
+            queue.reserve_quota(applicant, result.pod_sets, self.now)
+            self.tree.needs_reconcile |= queue.is_in_nested_cohort
             return True
         if obstacle is QueueObstacle.PREEMPTING:
-            queue.preemptor = None if queue.strict else applicant
+            queue.preemptor = None if queue.is_strict_fifo else applicant
             new_targets = [target for target in choice.targets if target.victim.eviction is None]
             for victim, victim_queue, reason in new_targets:
                 victim.eviction = WorkloadEviction("Preempted", by=applicant.key, preemption=reason)
                 applicant.victims[victim.key] = victim.workload
-                victim_queue.changed()
+                victim_queue.mark_changed()
             return bool(new_targets)
         # The head of a StrictFIFO queue stays and blocks the queue, unless its namespace is wrong.
         has_flavors_to_try = bool(applicant.starts)
-        may_step_aside = not queue.strict and not has_flavors_to_try
+        may_step_aside = not queue.is_strict_fifo and not has_flavors_to_try
         is_inadmissible = obstacle in (*_NO_FIT_OBSTACLES, *_REFUSAL_OBSTACLES)
         if obstacle is QueueObstacle.NAMESPACE or (may_step_aside and is_inadmissible):
             queue.park(applicant, with_twins=obstacle in _NO_FIT_OBSTACLES)
@@ -242,7 +244,7 @@ def _find_short_slots(
 ) -> list[Slot]:
     """Return the (flavor, resource) pairs in which `usage` does not fit once `targets` are gone."""
     relevant = [target for target in targets if not usage.keys().isdisjoint(target.victim.usage)]
-    with without(relevant):
+    with assume_evicted(relevant):
         return [slot for slot, amount in usage.items() if amount and amount > queue.free(slot)]
 
 
@@ -254,7 +256,7 @@ def _quota_to_set_aside(queue: ClusterQueueState, choice: FlavorChoice) -> Usage
     """
     reserved = {}
     for slot, amount in choice.usage.items():
-        limit = queue.borrowing_limit.get(slot) if choice.level else 0
+        limit = queue.borrowing_limit.get(slot) if choice.borrowing_level else 0
         room = amount if limit is None else queue.total.get(slot, 0) + limit - queue.used[slot]
         reserved[slot] = max(0, min(amount, room))
     return reserved
@@ -279,11 +281,11 @@ def _fair_order(
     def offer_next_head(child: QuotaNode) -> None:
         if head := next(branches[child], None):
             usage = head.choice.usage
-            head.queue.add(usage)
+            head.queue.add_usage(usage)
             borrows = child.borrows(slot for slot in usage if usage[slot] and slot in child.total)
-            rank = borrows, child.share(), head.applicant.order()
+            rank = borrows, child.share(), head.applicant.queue_order()
             heapq.heappush(heap, (rank, child, head))
-            head.queue.add(usage, -1)
+            head.queue.add_usage(usage, -1)
 
     for child in branches:
         offer_next_head(child)

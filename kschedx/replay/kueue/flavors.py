@@ -20,8 +20,8 @@ from kschedx.model.api.pod import PodSpec
 from kschedx.model.api.quantity import PODS
 from kschedx.model.api.selectors import NodeSelectorTerm, NodeTerm
 from kschedx.model.cluster.placement import untolerated_taints
-from kschedx.replay.kueue.preemption import PreemptionTarget, find_targets, without
-from kschedx.replay.kueue.queues import Applicant, ClusterQueueState, Starts, usage_of
+from kschedx.replay.kueue.preemption import PreemptionTarget, assume_evicted, find_targets
+from kschedx.replay.kueue.queues import Applicant, ClusterQueueState, FlavorStarts, usage_of
 from kschedx.replay.kueue.quota import slot_of
 from kschedx.replay.kueue.requests import resource_order
 from kschedx.replay.kueue.results import (
@@ -67,14 +67,14 @@ class FlavorChoice(Record):
     result: AdmissionTry
     usage: Usage = field(default_factory=dict)
     """The quota that the Workload would take, by flavor and resource."""
-    level: int = 0
+    borrowing_level: int = 0
     """The highest borrowing level among the Workload's requests; 0 if it does not borrow."""
-    starts: Starts = field(default_factory=dict)
+    starts: FlavorStarts = field(default_factory=dict)
     """The flavors at which the next search starts, if this one neither admits nor evicts."""
     targets: tuple[PreemptionTarget, ...] = ()
 
 
-def nominate(applicant: Applicant, queue: ClusterQueueState, starts: Starts) -> FlavorChoice:
+def nominate(applicant: Applicant, queue: ClusterQueueState, starts: FlavorStarts) -> FlavorChoice:
     """Propose flavors for a Workload, and victims if quota is short, without changing anything.
 
     `starts` tells at which flavors to start. If not all pods fit and a pod set has a `minCount`,
@@ -85,7 +85,7 @@ def nominate(applicant: Applicant, queue: ClusterQueueState, starts: Starts) -> 
     if invalid := _find_invalid_resources(applicant):
         return FlavorChoice(AdmissionTry(QueueObstacle.INVALID_RESOURCES, invalid=invalid))
     search = _FlavorSearch(applicant, queue, starts)
-    with_all_pods = search.assign([wanted.count for wanted in applicant.wanted])
+    with_all_pods = search.assign([wanted.count for wanted in applicant.wanted_pod_sets])
     pod_sets = applicant.workload.spec.pod_sets
     optional_counts = [
         0 if pod_set.min_count is None else max(0, pod_set.count - pod_set.min_count)
@@ -99,7 +99,7 @@ def nominate(applicant: Applicant, queue: ClusterQueueState, starts: Starts) -> 
         """Spread the `dropped` pods over the pod sets, in proportion to their optional pods."""
         counts = []
         for pod_set, optional, wanted in zip(
-            pod_sets, optional_counts, applicant.wanted, strict=True
+            pod_sets, optional_counts, applicant.wanted_pod_sets, strict=True
         ):
             reduced_count = pod_set.count - optional * dropped // max_dropped
             counts.append(reduced_count if wanted.count else 0)
@@ -132,7 +132,9 @@ def _fits_or_preempts(choice: FlavorChoice) -> bool:
 class _FlavorSearch:
     """The search for the flavors of one Workload in its ClusterQueue."""
 
-    def __init__(self, applicant: Applicant, queue: ClusterQueueState, starts: Starts) -> None:
+    def __init__(
+        self, applicant: Applicant, queue: ClusterQueueState, starts: FlavorStarts
+    ) -> None:
         self.applicant = applicant
         self.queue = queue
         self.starts = starts
@@ -183,7 +185,7 @@ class _FlavorSearch:
         `earlier_usage` is what the Workload's earlier pod sets take. On success, this extends
         `grades` and `starts`. On failure, the result has no flavors.
         """
-        name = self.applicant.wanted[index].name
+        name = self.applicant.wanted_pod_sets[index].name
         groups = self.queue.groups
         requests = self.applicant.demands[index].times(count)
         if PODS in groups:  # the queue also limits the number of pods
@@ -276,7 +278,7 @@ class _FlavorSearch:
                 misfits.append(AboveMaximum(flavor, resource, request, earlier, maximum))
                 is_possible = False
                 continue
-            level, fits_below_root = queue.level(slot, needed)
+            level, fits_below_root = queue.borrowing_level(slot, needed)
             free = max(0, queue.free(slot))
             if needed <= free:
                 grades[resource] = QuotaFit.FITS, level
@@ -314,8 +316,8 @@ class _FlavorSearch:
                 continue
             evicts_in_own_queue = any(target.queue is queue for target in targets)
             fit = QuotaFit.PREEMPT if evicts_in_own_queue else QuotaFit.RECLAIM
-            with without(targets):
-                level_after_evictions, _ = queue.level(slot, needed)
+            with assume_evicted(targets):
+                level_after_evictions, _ = queue.borrowing_level(slot, needed)
             grades[resource] = fit, level_after_evictions
         return grades
 

@@ -21,7 +21,7 @@ from typing import Any, Final, NamedTuple
 
 from kschedx.model.api.kueue import NEVER
 from kschedx.replay.kueue.queues import Applicant, ClusterQueueState, CohortTree
-from kschedx.replay.kueue.quota import QuotaNode, members_above
+from kschedx.replay.kueue.quota import QuotaNode, children_leading_to
 from kschedx.replay.kueue.results import Slot, Usage
 
 # The reasons that Kueue writes into a victim's condition Preempted.
@@ -54,13 +54,13 @@ class PreemptionTarget(NamedTuple):
 
 
 @contextmanager
-def without(targets: Sequence[PreemptionTarget]) -> Iterator[None]:
+def assume_evicted(targets: Sequence[PreemptionTarget]) -> Iterator[None]:
     """Count the quota of these victims as given back while the `with` block runs."""
     for victim, queue, _ in targets:
-        queue.add(victim.usage, -1)
+        queue.add_usage(victim.usage, -1)
     yield
     for victim, queue, _ in targets:
-        queue.add(victim.usage)
+        queue.add_usage(victim.usage)
 
 
 def find_targets(
@@ -76,10 +76,10 @@ def find_targets(
     if policy.within_cluster_queue == policy.reclaim_within_cohort == NEVER:
         return ()
     # The preemptor's age matters under one policy only. Otherwise more Workloads share a result.
-    queued_at = applicant.queued if policy.within_cluster_queue == _LOWER_OR_NEWER_POLICY else 0
+    queued_at = applicant.queued_at if policy.within_cluster_queue == _LOWER_OR_NEWER_POLICY else 0
     cache_key = queue, applicant.priority, queued_at, short_slots, *needed.items()
     search = _ClassicalSearch if tree.settings.fair_sharing is None else _FairSharingSearch
-    return tree.remember(cache_key, lambda: search(applicant, queue, needed, short_slots).run())
+    return tree.cached(cache_key, lambda: search(applicant, queue, needed, short_slots).run())
 
 
 def _list_borrowers(
@@ -99,7 +99,7 @@ def _list_borrowers(
         borrowing_queues = {queue for queue in tree.queues if queue.borrows(short_slots)}
         return [
             (holder, queue)
-            for holder, queue in tree.remember("holders", sort_all_holders)
+            for holder, queue in tree.cached("holders", sort_all_holders)
             if queue in borrowing_queues and not short_slots.isdisjoint(holder.usage)
         ]
 
@@ -107,7 +107,7 @@ def _list_borrowers(
         holders = ((applicant, queue) for queue in tree.queues for applicant in queue.holders)
         return sorted(holders, key=lambda pair: pair[0].victim_order())
 
-    return tree.remember(("borrowers", short_slots, priority_limit), collect)
+    return tree.cached(("borrowers", short_slots, priority_limit), collect)
 
 
 class _VictimSearch:
@@ -146,7 +146,7 @@ class _VictimSearch:
         candidates = []
         for holder in self.queue.holders:
             if holder.priority == preemptor.priority:
-                may_evict = evicts_newer and preemptor.queued < holder.queued
+                may_evict = evicts_newer and preemptor.queued_at < holder.queued_at
             else:
                 may_evict = holder.priority < preemptor.priority
             if may_evict and not self.short_slots.isdisjoint(holder.usage):
@@ -155,7 +155,9 @@ class _VictimSearch:
 
     def fits(self, *, may_borrow: bool = True) -> bool:
         """Return whether the preemptor fits without the victims taken so far."""
-        return self.queue.fits(self.needed) and (may_borrow or self.queue.holds(self.needed))
+        return self.queue.fits(self.needed) and (
+            may_borrow or self.queue.fits_without_borrowing(self.needed)
+        )
 
     def could_fit_queue_limit(self, *, may_borrow: bool = True) -> bool:
         """Return whether evicting all candidates in the own queue keeps the queue within its limit.
@@ -176,7 +178,7 @@ class _VictimSearch:
 
     def take(self, target: PreemptionTarget) -> None:
         """Make a candidate a victim, and remove its usage from its queue."""
-        target.queue.add(target.victim.usage, -1)
+        target.queue.add_usage(target.victim.usage, -1)
         self.taken.append(target)
 
     def finish(self, *, succeeded: bool, may_borrow: bool = True) -> tuple[PreemptionTarget, ...]:
@@ -187,13 +189,13 @@ class _VictimSearch:
             # The last victim has made the preemptor fit. Try to spare the others, the latest first.
             for index in reversed(range(len(taken) - 1)):
                 victim, queue, _ = taken[index]
-                queue.add(victim.usage)
+                queue.add_usage(victim.usage)
                 if self.fits(may_borrow=may_borrow):
                     del taken[index]
                 else:
-                    queue.add(victim.usage, -1)
+                    queue.add_usage(victim.usage, -1)
         for victim, queue, _ in taken:
-            queue.add(victim.usage)
+            queue.add_usage(victim.usage)
         return tuple(taken) if succeeded else ()
 
     def find_common_cohort(self, other_queue: QuotaNode) -> tuple[int, tuple[QuotaNode, ...]]:
@@ -241,7 +243,7 @@ class _ClassicalSearch(_VictimSearch):
         """
         remaining = self.needed
         for index, node in enumerate(self.queue.path):
-            if node.holds(remaining):
+            if node.fits_without_borrowing(remaining):
                 return index
             # The parent need not provide what the node has kept for itself with a lendingLimit.
             remaining = {
@@ -326,17 +328,17 @@ class _FairSharingSearch(_VictimSearch):
         settings = tree.settings.fair_sharing
         strategies = (settings and settings.preemption_strategies) or _DEFAULT_STRATEGIES
         cache_key = "offers", self.short_slots, self.priority_limit
-        candidates, self.ranks = tree.remember(cache_key, self._list_candidates_and_ranks)
+        candidates, self.ranks = tree.cached(cache_key, self._list_candidates_and_ranks)
         if not (candidates or self.own_queue_candidates) or not self.could_fit_queue_limit():
             return ()
-        queue.add(self.needed)  # the shares must include the preemptor
+        queue.add_usage(self.needed)  # the shares must include the preemptor
         self.is_within_nominal = not queue.borrows(self.short_slots)
         succeeded = self._first_pass(
             {**candidates, queue: self.own_queue_candidates}, strategies[0]
         )
         if not succeeded and len(strategies) > 1 and not self.is_within_nominal:
             succeeded = self._second_pass({**candidates, queue: ()})
-        queue.add(self.needed, -1)
+        queue.add_usage(self.needed, -1)
         return self.finish(succeeded=succeeded)
 
     def _list_candidates_and_ranks(
@@ -349,7 +351,7 @@ class _FairSharingSearch(_VictimSearch):
         ):
             candidates.setdefault(queue, []).append(holder)
         ranks = {}
-        for cohort, members in members_above(candidates).items():
+        for cohort, members in children_leading_to(candidates).items():
             ranks[cohort] = sorted(_rank(member, candidates, None) for member in members)
         return candidates, ranks
 
@@ -409,9 +411,9 @@ class _FairSharingSearch(_VictimSearch):
         victim_side = victim_branch[-1]
         if strategy != _FINAL_SHARE_STRATEGY:
             return preemptor_share < victim_side.share()
-        queue.add(victim.usage, -1)
+        queue.add_usage(victim.usage, -1)
         final_share = victim_side.share()
-        queue.add(victim.usage)
+        queue.add_usage(victim.usage)
         return preemptor_share <= final_share
 
     def _queues_by_share(

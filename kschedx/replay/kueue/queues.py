@@ -27,7 +27,7 @@ from kschedx.replay.kueue.results import (
 )
 
 T = TypeVar("T")
-Starts = Mapping[tuple[int, str], int]
+FlavorStarts = Mapping[tuple[int, str], int]
 """The index of the flavor at which to continue a search, by pod set index and resource.
 
 A search without an entry starts at the first flavor.
@@ -42,20 +42,20 @@ class Applicant:
         self.key = workload.key
         self.priority = workload.spec.priority
         self.created = created
-        self.queued = created
+        self.queued_at = created
         """The time by which the queue orders it: that of its creation, or of some evictions."""
         self.queue: ClusterQueueState | None = None
 
         # What the Workload asks for.
         self.demands: tuple[PodDemand, ...] = ()
         """For each pod set, what one of its pods requests."""
-        self.wanted: tuple[PodSetQuota, ...] = ()
+        self.wanted_pod_sets: tuple[PodSetQuota, ...] = ()
         """For each pod set, what all of its pods request together."""
         self.shape: Hashable = None
         """A key that is equal for twins."""
 
         # The Workload's state while it waits.
-        self.barred: QueueObstacle | None = None
+        self.barred_by: QueueObstacle | None = None
         """What keeps the Workload from being tried at all, such as a stopped queue."""
         self.namespace_matches = True
         """Whether the namespaceSelector of its ClusterQueue matches the Workload's namespace."""
@@ -64,7 +64,7 @@ class Applicant:
         """The key of the twin that did not fit, if the Workload is parked for that reason."""
         self.behind = ""
         """The key of the head of another queue that has taken the quota or the victims first."""
-        self.starts: Starts = {}
+        self.starts: FlavorStarts = {}
         self.tried_at = 0, 0
         """The cycle of the last try, and the generation that the queue had then."""
         self.last_try: AdmissionTry | None = None
@@ -72,19 +72,19 @@ class Applicant:
         """The Workloads that it has evicted and that still hold their quota, by key."""
 
         # The Workload's state while it holds quota.
-        self.held: tuple[PodSetQuota, ...] | None = None
+        self.held_pod_sets: tuple[PodSetQuota, ...] | None = None
         """The quota and the flavors of each pod set; None while the Workload waits."""
         self.usage: dict[Slot, int] = {}
-        """The sum of `held`, by flavor and resource."""
+        """The sum of `held_pod_sets`, by flavor and resource."""
         self.reserved_at = 0.0
         self.checks: tuple[str, ...] = ()
         """The admission checks that apply to the Workload; empty if it waits for none."""
         self.eviction: WorkloadEviction | None = None
         """Why the Workload is evicted. This stays set until it gets quota again."""
 
-    def order(self) -> tuple[int, float, str, str]:
+    def queue_order(self) -> tuple[int, float, str, str]:
         """Return the sort key within a queue: the highest priority first, then the oldest."""
-        return -self.priority, self.queued, self.workload.metadata.uid, self.key
+        return -self.priority, self.queued_at, self.workload.metadata.uid, self.key
 
     def victim_order(self) -> tuple[bool, int, float, str, str]:
         """Return the sort key among the candidates for preemption.
@@ -107,7 +107,7 @@ class ClusterQueueState(QuotaNode):
         self.spec = item.spec
         self.inactive = inactive
         """The reasons why the queue admits nothing; empty if it is active."""
-        self.strict = item.spec.queueing_strategy == "StrictFIFO"
+        self.is_strict_fifo = item.spec.queueing_strategy == "StrictFIFO"
         # Reversed, so that the first group wins if several groups cover a resource.
         groups = reversed(item.spec.resource_groups)
         self.groups = {name: group for group in groups for name in group.covered_resources}
@@ -127,7 +127,7 @@ class ClusterQueueState(QuotaNode):
         self._waiting_by_shape: dict[Hashable, list[Applicant]] = {}
 
     @property
-    def nested(self) -> bool:
+    def is_in_nested_cohort(self) -> bool:
         """Whether the queue's cohort has a parent cohort.
 
         If so, any change of the queue's usage makes Kueue retry the parked Workloads of the whole
@@ -137,11 +137,11 @@ class ClusterQueueState(QuotaNode):
 
     def enqueue(self, applicant: Applicant) -> None:
         """Put a Workload in the line. It is parked if it is barred or if a twin did not fit."""
-        insort(self.line, applicant, key=Applicant.order)
+        insort(self.line, applicant, key=Applicant.queue_order)
         self._waiting_by_shape.setdefault(applicant.shape, []).append(applicant)
         applicant.twin = self._unfit_by_shape.get(applicant.shape, "")
         self._head_index = 0
-        applicant.parked = bool(applicant.barred or applicant.twin)
+        applicant.parked = bool(applicant.barred_by or applicant.twin)
 
     def dequeue(self, applicant: Applicant) -> None:
         self.line.remove(applicant)
@@ -172,7 +172,7 @@ class ClusterQueueState(QuotaNode):
         woken = [
             applicant
             for applicant in self.line
-            if applicant.parked and applicant.namespace_matches and not applicant.barred
+            if applicant.parked and applicant.namespace_matches and not applicant.barred_by
         ]
         for applicant in woken:
             applicant.parked = False
@@ -181,25 +181,27 @@ class ClusterQueueState(QuotaNode):
         self._head_index = 0
         return bool(woken)
 
-    def hold(self, applicant: Applicant, pod_sets: tuple[PodSetQuota, ...], since: float) -> None:
+    def reserve_quota(
+        self, applicant: Applicant, pod_sets: tuple[PodSetQuota, ...], since: float
+    ) -> None:
         """Give a Workload the quota of `pod_sets`, as reserved at the time `since`."""
-        applicant.held = pod_sets
+        applicant.held_pod_sets = pod_sets
         applicant.usage = usage_of(pod_sets)
         applicant.reserved_at = since
         self.holders.append(applicant)
-        self.add(applicant.usage)
-        self.changed()
+        self.add_usage(applicant.usage)
+        self.mark_changed()
 
     def release(self, applicant: Applicant) -> None:
         """Take back the quota that a Workload holds."""
         self.holders.remove(applicant)
-        self.add(applicant.usage, -1)
-        self.changed()
+        self.add_usage(applicant.usage, -1)
+        self.mark_changed()
 
-    def changed(self) -> None:
+    def mark_changed(self) -> None:
         """Record that the queue's holders have changed, which outdates earlier searches."""
         self.generation += 1
-        self.tree.changed()
+        self.tree.clear_cache()
 
     def checks_for(self, pod_sets: Iterable[PodSetQuota]) -> tuple[str, ...]:
         """Return the sorted names of the admission checks that apply to the pod sets' flavors."""
@@ -226,21 +228,21 @@ class CohortTree:
         self.flavors = flavors
         self.queues: list[ClusterQueueState] = []
         """The active queues."""
-        self.wakes = False
+        self.needs_wake = False
         """Whether to unpark the tree's Workloads once the current cycles have come to rest."""
-        self.reconciles = False
+        self.needs_reconcile = False
         """Whether Kueue will reconcile a cohort, which unparks and raises every generation."""
         self.cycles = 0
         """The number of scheduling cycles that have run."""
         self._cache: dict[Hashable, Any] = {}
 
-    def remember(self, key: Hashable, compute: Callable[[], T]) -> T:
+    def cached(self, key: Hashable, compute: Callable[[], T]) -> T:
         """Return the result of `compute`, cached under `key` until `changed` is called."""
         if key not in self._cache:
             self._cache[key] = compute()
         return self._cache[key]  # type: ignore[no-any-return]
 
-    def changed(self) -> None:
+    def clear_cache(self) -> None:
         """Clear the cache, because a Workload was admitted, was evicted or gave quota back."""
         self._cache.clear()
 

@@ -92,7 +92,7 @@ class QuotaNode:
         """This node and the cohorts above it, with the root last."""
         return (self, *self.parent.path) if self.parent else (self,)
 
-    def add(self, usage: Usage, sign: int = 1) -> None:
+    def add_usage(self, usage: Usage, sign: int = 1) -> None:
         """Add usage to this node and the cohorts above it, or remove it if `sign` is -1."""
         for node in self.path:
             node._share = None
@@ -153,13 +153,13 @@ class QuotaNode:
                 return True
         return False
 
-    def holds(self, usage: Usage) -> bool:
+    def fits_without_borrowing(self, usage: Usage) -> bool:
         """Return whether the node can take this usage without borrowing."""
         return all(
             self.used[slot] + amount <= self.total.get(slot, 0) for slot, amount in usage.items()
         )
 
-    def level(self, slot: Slot, amount: int) -> tuple[int, bool]:
+    def borrowing_level(self, slot: Slot, amount: int) -> tuple[int, bool]:
         """Find the lowest node on the `path` that can take `amount` more without borrowing.
 
         Return that node's height, which is 0 if a queue need not borrow, and whether the node is
@@ -200,7 +200,7 @@ class QuotaNode:
         return self._share
 
 
-def members_above(queues: Iterable[QuotaNode]) -> dict[QuotaNode, list[QuotaNode]]:
+def children_leading_to(queues: Iterable[QuotaNode]) -> dict[QuotaNode, list[QuotaNode]]:
     """Return the part of the tree that leads to these queues, as the children of each cohort."""
     members: dict[QuotaNode, list[QuotaNode]] = {}
     nodes_below_root = dict.fromkeys(node for queue in queues for node in queue.path[:-1])

@@ -26,12 +26,12 @@ from kschedx.model.api.kueue import (
     ResourceFlavor,
     TopologyRequest,
 )
-from kschedx.model.api.optional import ELASTIC, READ_AS
+from kschedx.model.api.optional import ELASTIC_JOB_ANNOTATION, ORIGINAL_VERSION_ANNOTATION
 from kschedx.model.api.policy import LimitRange
 from kschedx.model.api.scheduling import RuntimeClass
 from kschedx.model.snapshot.kueue_settings import kueue_settings
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.kueue.controllers import KueueState, needs_labels
+from kschedx.replay.kueue.controllers import KueueState, needs_namespace_labels
 from kschedx.replay.kueue.flavors import nominate
 from kschedx.replay.kueue.queues import Applicant, ClusterQueueState, CohortTree
 from kschedx.replay.kueue.quota import QuotaNode
@@ -70,14 +70,14 @@ def replay_admission(snapshot: Snapshot) -> AdmissionReplay:
 
     def try_now(key: str) -> AdmissionTry | None:
         applicant = state.applicants.get(key)
-        if applicant is None or applicant.queue is None or applicant.held is not None:
+        if applicant is None or applicant.queue is None or applicant.held_pod_sets is not None:
             return None
         return nominate(applicant, applicant.queue, {}).result
 
     @cache
     def run_later_rounds(max_rounds: int) -> tuple[AdmissionRound, ...]:
         has_evictions_under_way = any(
-            applicant.eviction and applicant.held is not None
+            applicant.eviction and applicant.held_pod_sets is not None
             for applicant in state.applicants.values()
         )
         if not has_evictions_under_way:
@@ -97,7 +97,9 @@ def replay_admission(snapshot: Snapshot) -> AdmissionReplay:
 
 def _run_round(state: KueueState, gaps: GapFinder) -> AdmissionRound:
     """Run Kueue's scheduler until nothing changes, and describe every queue and Workload."""
-    had_quota = {key for key, applicant in state.applicants.items() if applicant.held is not None}
+    had_quota = {
+        key for key, applicant in state.applicants.items() if applicant.held_pod_sets is not None
+    }
     state.settle()
     lent: dict[QuotaNode, Usage] = {}
     for root in state.trees:
@@ -125,7 +127,7 @@ def _queue_standing(queue: ClusterQueueState, lent: Usage, gaps: GapFinder) -> Q
         weighted_share=None if queue.tree.settings.fair_sharing is None else weighted_share,
         waiting=tuple(applicant.key for applicant in line),
         inactive=queue.inactive,
-        not_checked=gaps.of_queues[queue.name],
+        not_checked=gaps.by_queue[queue.name],
     )
 
 
@@ -141,7 +143,7 @@ def _workload_verdict(
     admission = applicant.workload.status.admission
     # The name to report if the snapshot does not have the Workload's ClusterQueue.
     stated_queue_name = local_queue.spec.cluster_queue if local_queue else ""
-    if applicant.held is None:
+    if applicant.held_pod_sets is None:
         admission_state = AdmissionState.WAITING
         obstacle, behind = _find_obstacle(applicant)
         if obstacle is QueueObstacle.PREEMPTING and applicant.last_try:
@@ -154,7 +156,9 @@ def _workload_verdict(
         state=admission_state,
         had_quota=had_quota,
         cluster_queue=applicant.queue.name if applicant.queue else stated_queue_name,
-        pod_sets=applicant.wanted if applicant.held is None else applicant.held,
+        pod_sets=applicant.wanted_pod_sets
+        if applicant.held_pod_sets is None
+        else applicant.held_pod_sets,
         obstacle=obstacle,
         last_try=applicant.last_try,
         place=place,
@@ -162,14 +166,14 @@ def _workload_verdict(
         victims=tuple(victims.values()),
         eviction=applicant.eviction,
         checks=applicant.checks,
-        not_checked=gaps.of_workload(applicant, had_quota=had_quota),
+        not_checked=gaps.for_workload(applicant, had_quota=had_quota),
     )
 
 
 def _find_obstacle(applicant: Applicant) -> tuple[QueueObstacle | None, str]:
     """Return what keeps a Workload waiting, and the key of the Workload that it waits behind."""
-    if applicant.barred or applicant.queue is None:
-        return applicant.barred, ""
+    if applicant.barred_by or applicant.queue is None:
+        return applicant.barred_by, ""
     if applicant.twin:
         return QueueObstacle.TWIN, applicant.twin
     head = applicant.queue.head()
@@ -252,7 +256,7 @@ class GapFinder:
         self._snapshot = state.snapshot
         cluster_gaps = self._find_cluster_gaps(has_settings=has_settings)
         tree_gaps = self._find_unread_holders()
-        self.of_queues = {
+        self.by_queue = {
             name: (*self._find_queue_gaps(queue), *tree_gaps[queue.tree], *cluster_gaps)
             for name, queue in state.queues.items()
         }
@@ -299,7 +303,7 @@ class GapFinder:
         """Yield the gaps that come from a ClusterQueue's own spec and status."""
         snapshot = self._snapshot
         spec = queue.spec
-        if queue.name in self._state.circular:
+        if queue.name in self._state.queues_in_cohort_cycle:
             yield UncheckedPart(KueueGap.COHORT_CIRCLE, spec.cohort_name)
         for name in dict.fromkeys(flavor for flavor, _ in queue.nominal):
             if (flavor := queue.tree.flavors.get(name)) and flavor.topology_name:
@@ -313,7 +317,7 @@ class GapFinder:
             yield UncheckedPart(KueueGap.REPORTED_INACTIVE, not_active.reason)
         if spec.admission_scope.admission_mode == "UsageBasedAdmissionFairSharing":
             yield UncheckedPart(KueueGap.ADMISSION_FAIR_SHARING, queue.name)
-        if version := queue.item.metadata.annotations.get(READ_AS):
+        if version := queue.item.metadata.annotations.get(ORIGINAL_VERSION_ANNOTATION):
             yield UncheckedPart(KueueGap.OLD_VERSION, version, decisive=False)
         checks = spec.admission_checks_strategy.admission_checks
         for check in checks:
@@ -332,7 +336,7 @@ class GapFinder:
                 decisive = kind is not Cohort or kind.kind_name in snapshot.unread
                 yield UncheckedPart(KueueGap.UNREAD_KIND, kind.kind_name, decisive)
 
-    def of_workload(self, applicant: Applicant, *, had_quota: bool) -> tuple[UncheckedPart, ...]:
+    def for_workload(self, applicant: Applicant, *, had_quota: bool) -> tuple[UncheckedPart, ...]:
         """Return what was not checked for a Workload.
 
         If it `had_quota` before the round, only what may follow the reservation matters.
@@ -343,14 +347,14 @@ class GapFinder:
         ]
         pods_ready = self._state.settings.wait_for_pods_ready
         if pods_ready.enable and (
-            _is_starting(applicant) or applicant.barred is QueueObstacle.BACKOFF
+            _is_starting(applicant) or applicant.barred_by is QueueObstacle.BACKOFF
         ):
             gaps.append(
                 UncheckedPart(KueueGap.PODS_READY_TIMEOUT, pods_ready.timeout, decisive=False)
             )
         if not had_quota:
             gaps += self._find_waiting_workload_gaps(applicant)
-            queue_gaps = self.of_queues[applicant.queue.name] if applicant.queue else ()
+            queue_gaps = self.by_queue[applicant.queue.name] if applicant.queue else ()
             # The checks that apply to this Workload are listed above.
             gaps += (part for part in queue_gaps if part.gap is not KueueGap.ADMISSION_CHECK)
         return tuple(gaps)
@@ -359,7 +363,7 @@ class GapFinder:
         """Yield the gaps that come from the Workload itself, or from objects that it needs."""
         snapshot = self._snapshot
         workload = applicant.workload
-        if applicant.barred is QueueObstacle.NOT_READ and applicant.queue is None:
+        if applicant.barred_by is QueueObstacle.NOT_READ and applicant.queue is None:
             kind = "ClusterQueue" if self._state.local_queue(workload) else "LocalQueue"
             yield UncheckedPart(KueueGap.UNREAD_KIND, kind)
         if any(demand.spec.resource_claims for demand in applicant.demands):
@@ -367,9 +371,9 @@ class GapFinder:
         for pod_set in workload.spec.pod_sets:
             if pod_set.topology_request != TopologyRequest():
                 yield UncheckedPart(KueueGap.TOPOLOGY_REQUEST, pod_set.name)
-        if workload.metadata.annotations.get(ELASTIC) == "true":
+        if workload.metadata.annotations.get(ELASTIC_JOB_ANNOTATION) == "true":
             yield UncheckedPart(KueueGap.ELASTIC_JOB, applicant.key)
-        reads_labels = applicant.queue and needs_labels(applicant.queue)
+        reads_labels = applicant.queue and needs_namespace_labels(applicant.queue)
         if reads_labels and not snapshot.get(Namespace, workload.namespace):
             yield UncheckedPart(KueueGap.UNREAD_KIND, "Namespace")
         if not snapshot.read(LimitRange):
@@ -383,4 +387,4 @@ class GapFinder:
 def _is_starting(applicant: Applicant) -> bool:
     """Return whether a Workload is admitted, and its pods are not known to be ready."""
     ready = applicant.workload.status.condition("PodsReady", "True")
-    return applicant.held is not None and not applicant.checks and not ready
+    return applicant.held_pod_sets is not None and not applicant.checks and not ready

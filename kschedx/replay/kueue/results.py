@@ -318,7 +318,7 @@ class AdmissionReplay(AdmissionRound):
     The try starts at the first flavor, and sees the quota as the first round leaves it. The result
     is None if the Workload has quota or no ClusterQueue.
     """
-    later: Callable[[int], tuple[AdmissionRound, ...]]
+    later_rounds: Callable[[int], tuple[AdmissionRound, ...]]
     """Replays the following rounds. Before each, all evicted Workloads give their quota back.
 
     The argument is the largest number of rounds to replay. Without evictions, there are none. Each

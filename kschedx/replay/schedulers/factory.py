@@ -11,7 +11,7 @@ from typing import Final
 from kschedx.base.errors import UsageError
 from kschedx.base.record import Record, replace
 from kschedx.model.api.optional import VOLCANO
-from kschedx.model.api.release import DEFAULT, Release, parse_release
+from kschedx.model.api.release import DEFAULT_MINOR, Release, parse_release
 from kschedx.replay.engine.scheduler import Scheduler
 from kschedx.replay.schedulers.choice import SchedulerChoice
 from kschedx.replay.schedulers.kube.configuration import KubeConfiguration, parse_configuration
@@ -47,7 +47,7 @@ def _make_volcano_scheduler(release: Release, choice: SchedulerChoice) -> Schedu
         file = choice.configuration_file
         configuration = volcano.parse_configuration(choice.configuration, file)
     else:
-        configuration = volcano.settings_of(choice.volcano_settings)
+        configuration = volcano.configuration_from_config_map(choice.volcano_settings)
     return VolcanoScheduler(configuration)
 
 
@@ -132,7 +132,7 @@ def release_of(choice: SchedulerChoice, stated: str | None) -> Release:
     feature gate.
     """
     version = choice.version or stated
-    release = parse_release(version or f"1.{DEFAULT}", choice.gates)
+    release = parse_release(version or f"1.{DEFAULT_MINOR}", choice.gates)
     return replace(release, is_assumed=not version)
 
 

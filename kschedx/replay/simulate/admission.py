@@ -59,9 +59,9 @@ class SimulatedAdmission:
         self._initial = initial
         self._store = store
         self._not_checked = not_checked
-        self.follow(initial.snapshot)
+        self.use_snapshot(initial.snapshot)
 
-    def follow(self, snapshot: Snapshot) -> None:
+    def use_snapshot(self, snapshot: Snapshot) -> None:
         """From now on, use the quotas, LimitRanges and classes of this snapshot."""
         self._snapshot = snapshot
         self.rules = Admission(snapshot, self._server)
@@ -72,7 +72,9 @@ class SimulatedAdmission:
         A key contains the `id` of a workload. The value keeps that workload alive, so that no other
         object gets the same `id`.
         """
-        self._last_admitted = self._initial.admitted if snapshot is self._initial.snapshot else {}
+        self._last_admitted = (
+            self._initial.admitted_replicas if snapshot is self._initial.snapshot else {}
+        )
         """For each controller, the spec and metadata of its last new pod, and the admitted pod."""
         self._within_quota: dict[str, tuple[PodSpec, int]] = {}
         """For each namespace, the spec of its last new pod, and how many more certainly fit."""
@@ -160,7 +162,7 @@ class SimulatedAdmission:
         if revision_key not in self._accepted_revisions:
             source = pod.pod if workload is None else self._source_of(pod.pod, workload)
             reporter = Owner.of(workload or pod.pod)
-            for refusal in self._refusals.of_pod(pod.pod, source, reporter, self.rules):
+            for refusal in self._refusals.for_pod(pod.pod, source, reporter, self.rules):
                 if refusal.is_certain:
                     return refusal
                 self._not_checked[str(reporter)] = refusal.doubt

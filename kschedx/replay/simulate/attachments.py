@@ -13,10 +13,10 @@ from collections.abc import Callable, Mapping
 
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.attachments import (
-    Attached,
     AttachedElsewhere,
+    VolumeAttachmentState,
     attached_elsewhere,
-    disks_of,
+    single_node_volumes_of,
 )
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -24,12 +24,12 @@ from kschedx.model.snapshot.snapshot import Snapshot
 class Attachments:
     """Volumes that can be attached to only one node at a time, and the pods that use them."""
 
-    def __init__(self, initial: Mapping[str, Attached]) -> None:
+    def __init__(self, initial: Mapping[str, VolumeAttachmentState]) -> None:
         """`initial` has the attachments at the start, by volume name. It is never modified."""
         self._initial = initial
         self._attached = dict(initial)
 
-    def _writable_attachment(self, volume: str) -> Attached | None:
+    def _writable_attachment(self, volume: str) -> VolumeAttachmentState | None:
         """Return a modifiable record of where a volume is attached; None if it is not attached.
 
         A record that is shared with other simulations is copied first.
@@ -37,7 +37,7 @@ class Attachments:
         attachment = self._attached.get(volume)
         if attachment is not None and attachment is self._initial.get(volume):
             users = {node: dict(pods) for node, pods in attachment.users.items()}
-            attachment = self._attached[volume] = Attached(attachment.node, users)
+            attachment = self._attached[volume] = VolumeAttachmentState(attachment.node, users)
         return attachment
 
     def attach(self, pod: Pod, snapshot: Snapshot) -> tuple[AttachedElsewhere, ...]:
@@ -46,10 +46,10 @@ class Attachments:
         Returns the volumes that cannot be attached yet because another node still holds them.
         """
         node = pod.spec.node_name
-        for disk in disks_of(pod, snapshot):
+        for disk in single_node_volumes_of(pod, snapshot):
             attachment = self._writable_attachment(disk.volume)
             if attachment is None:
-                attachment = self._attached[disk.volume] = Attached(node, {})
+                attachment = self._attached[disk.volume] = VolumeAttachmentState(node, {})
             attachment.users.setdefault(node, {})[pod.key] = None
         return self.attached_elsewhere(pod, snapshot)
 
@@ -64,7 +64,7 @@ class Attachments:
         of the node that gets the volume.
         """
         unblocked_pods: dict[str, None] = {}
-        for disk in disks_of(pod, snapshot):
+        for disk in single_node_volumes_of(pod, snapshot):
             if (attachment := self._writable_attachment(disk.volume)) is None:
                 continue
             users_on_node = attachment.users.get(pod.spec.node_name, {})
@@ -80,6 +80,6 @@ class Attachments:
                 node = remaining_nodes[
                     choose(len(remaining_nodes)) if len(remaining_nodes) > 1 else 0
                 ]
-                self._attached[disk.volume] = Attached(node, attachment.users)
+                self._attached[disk.volume] = VolumeAttachmentState(node, attachment.users)
                 unblocked_pods |= attachment.users[node]
         return tuple(unblocked_pods)

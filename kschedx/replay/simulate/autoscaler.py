@@ -31,7 +31,7 @@ from kschedx.model.api.selectors import (
 )
 from kschedx.model.api.storage import CSINode
 from kschedx.model.cluster.clock import Seconds
-from kschedx.model.cluster.daemon_pods import first_pods
+from kschedx.model.cluster.daemon_pods import initial_pods_of_node
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.ownership import is_one_per_node
 from kschedx.model.cluster.placement import ZONE
@@ -66,7 +66,7 @@ which nodes suit it. The pod is then reported as not checked.
 """
 
 
-def cluster_now(world: World) -> ClusterView:
+def current_cluster_view(world: World) -> ClusterView:
     """Return the cluster view, with its snapshot updated to the simulation's current pods."""
     pods = world.store.pods.objects()
     snapshot = replace(world.snapshot, objects={**world.snapshot.objects, Pod: pods})
@@ -77,7 +77,7 @@ _ModelFactory = Callable[[], Autoscaler | None]
 """A function that returns the autoscaler's model, or None if the cluster has no autoscaler."""
 
 
-def model_now(world: World, pods: Sequence[LivePod] = ()) -> _ModelFactory:
+def lazy_autoscaler_model(world: World, pods: Sequence[LivePod] = ()) -> _ModelFactory:
     """Return a function that builds the autoscaler's model of the present cluster on first use.
 
     Those of `pods` that the scheduler has rejected are marked as unschedulable in the model, so
@@ -88,8 +88,8 @@ def model_now(world: World, pods: Sequence[LivePod] = ()) -> _ModelFactory:
         if world.autoscaling is None:
             return None
         rejected = (live.pod for live in pods if not live.node and live.key in world.last_failures)
-        cluster = cluster_now(world).with_objects(list(map(mark_unschedulable, rejected)))
-        return world.autoscaling.of(cluster)
+        cluster = current_cluster_view(world).with_objects(list(map(mark_unschedulable, rejected)))
+        return world.autoscaling.model_for(cluster)
 
     return cache(create)
 
@@ -100,7 +100,7 @@ def mark_unknown_scale_ups(world: World, pods: Iterable[LivePod]) -> None:
         return
     pods = list(pods)
     answers = dict[object, ScaleUp | None]()
-    model = model_now(world, pods)
+    model = lazy_autoscaler_model(world, pods)
     for live in pods:
         if group := _unknown_group_that_matters(world, live):
             world.not_checked.setdefault(live.key, Unknown.EMPTY_GROUP.of(group))
@@ -137,10 +137,10 @@ def _unknown_group_that_matters(world: World, live: LivePod) -> str:
         is_expendable = live.view.priority < EXPENDABLE_PRIORITY_CUTOFF
         if not is_expendable:
             return ""
-        group, _ = world.ordered_for.get(live.node, ("", ()))
+        group, _ = world.autoscaler_orders.get(live.node, ("", ()))
         return group
     # If other workloads go to the unknown group, this pod may get the node that they took.
-    for node_name, (group, served_workloads) in world.ordered_for.items():
+    for node_name, (group, served_workloads) in world.autoscaler_orders.items():
         node = world.cache.node(node_name)
         if group and node and served_workloads != {workload} and may_run_on(live.view, node):
             return group
@@ -153,7 +153,7 @@ def unknown_scale_up(
     """Return the autoscaler's answer for a pod if it is unknown whether a node is added.
 
     Return None if the decision is known, or if the pod is not waiting for a new node, for example
-    because it fits an existing one. `model` is a result of `model_now` to reuse.
+    because it fits an existing one. `model` is a result of `lazy_autoscaler_model` to reuse.
     """
     scheduler = world.scheduler
     if world.autoscaling is None or scheduler.hold_verdict(pod, world.cluster) is not None:
@@ -162,10 +162,11 @@ def unknown_scale_up(
     # The pod fits a node already, or it fails before the scheduler looks at any node.
     if attempt.winners or attempt.prefilter is not None or attempt.error:
         return None
-    # `model_now` marks rejected pods as unschedulable, so ask about the pod in the same form.
+    # `lazy_autoscaler_model` marks rejected pods as unschedulable, so ask about the pod in the same
+    # form.
     is_marked = model is not None and pod.key in world.last_failures
     asked_pod = mark_unschedulable(pod.pod) if is_marked else pod.pod
-    model = model or model_now(world)
+    model = model or lazy_autoscaler_model(world)
     if (autoscaler := model()) is None or autoscaler.plans_node_for(asked_pod):
         return None
     answer = scale_up(world, asked_pod, model)
@@ -176,14 +177,14 @@ def scale_up(world: World, pod: Pod, model: _ModelFactory | None = None) -> Scal
     """Return the autoscaler's decision for a pod that fits no node; None without an autoscaler.
 
     If the autoscaler itself is broken or has stopped, the answer's `trouble` says so. `model` is a
-    result of `model_now` to reuse.
+    result of `lazy_autoscaler_model` to reuse.
     """
-    autoscaler = (model or model_now(world))()
+    autoscaler = (model or lazy_autoscaler_model(world))()
     if autoscaler is None:
         return None
     answer = autoscaler.answer(pod)
 
-    if answer.adds is False or answer.trouble:
+    if answer.adds_node is False or answer.trouble:
         return answer
     failure = autoscaler_failure(world, answer.autoscaler, pod)
     if failure is None or not failure.is_certain:
@@ -354,7 +355,7 @@ class AutoscalerLoop:
         self._order_nodes(plans[plan_index], waiting, {pod.key for pod in pods})
 
     def _compute_plans(self, pods: Sequence[Pod]) -> Sequence[Sequence[AddedNode]]:
-        return self._autoscaling.of(self._cluster_with_starting_nodes()).plans(pods)
+        return self._autoscaling.model_for(self._cluster_with_starting_nodes()).plans(pods)
 
     def _order_nodes(
         self, plan: Sequence[AddedNode], waiting: Mapping[str, LivePod], asked_keys: Collection[str]
@@ -381,7 +382,7 @@ class AutoscalerLoop:
                 # all at once, and for no particular pod.
                 joining_together.setdefault(due, []).append(ordered)
                 workloads = {world.store.workload_of(live) for live in pods}
-                world.ordered_for[ordered.node.name] = ordered.doubt, workloads
+                world.autoscaler_orders[ordered.node.name] = ordered.unknown_group, workloads
             else:
                 world.event_queue.add(due, AUTOSCALER, partial(self._join, [ordered]))
         for due, added_nodes in joining_together.items():
@@ -434,7 +435,7 @@ class AutoscalerLoop:
                 return previous
             if _cannot_help_hopeless_pods(snapshot, previous.snapshot):
                 hopeless = {key: False for key, may_add in previous.by_pod.items() if not may_add}
-        model = self._autoscaling.of(self._world.cluster)
+        model = self._autoscaling.model_for(self._world.cluster)
         self._eligibility = _EligibilityCache(snapshot, model, hopeless)
         return self._eligibility
 
@@ -449,13 +450,13 @@ class AutoscalerLoop:
             self._world.snapshot, initial.snapshot
         ):
             return False
-        if pod.key not in initial.hopeless:
+        if pod.key not in initial.is_beyond_autoscaler:
             # `--each` answers many questions from one cache. If this work counted towards the work
             # limit, only the first question would pay, and the answers would depend on their order.
             with free_of_charge():
-                model = self._autoscaling.of(initial.cluster)
-                initial.hopeless[pod.key] = not model.may_add_for(pod)
-        return initial.hopeless[pod.key]
+                model = self._autoscaling.model_for(initial.cluster)
+                initial.is_beyond_autoscaler[pod.key] = not model.may_add_for(pod)
+        return initial.is_beyond_autoscaler[pod.key]
 
     def _never_joins(self, ordered: AddedNode, pods: Sequence[LivePod]) -> bool:
         """Return whether a node that is planned for `pods` never joins the cluster.
@@ -503,14 +504,14 @@ class AutoscalerLoop:
         for ordered in self._starting_nodes.values():
             new_objects.append(ordered.node)
             if model_node := world.cache.node(ordered.like.name):
-                new_objects += first_pods(ordered.node, model_node, world.cluster)
+                new_objects += initial_pods_of_node(ordered.node, model_node, world.cluster)
         placed_pods = [
             world.store.pods[key].pod.with_spec(node_name=ordered.node.name)
             for ordered in self._starting_nodes.values()
             for key in ordered.pods
             if key in world.store.pods and not world.store.pods[key].node
         ]
-        cluster = cluster_now(world).with_objects([*new_objects, *placed_pods])
+        cluster = current_cluster_view(world).with_objects([*new_objects, *placed_pods])
         stranded = sorted(self._stranded.intersection(cluster.waiting))
         return cluster.without_objects(Pod, stranded) if stranded else cluster
 

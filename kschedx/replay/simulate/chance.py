@@ -13,13 +13,13 @@ from itertools import islice
 from typing import Final
 
 from kschedx.base.record import replace
-from kschedx.base.work import spare_limit
+from kschedx.base.work import extra_work_limit_in_allowance
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.cluster.clock import Seconds, Timing
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.pod_view import PodView
-from kschedx.replay.simulate.end_state import by_workload
+from kschedx.replay.simulate.end_state import evictions_by_workload
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.orders import Choices, seed_of
@@ -27,7 +27,7 @@ from kschedx.replay.simulate.other_pods import may_run_on
 from kschedx.replay.simulate.outcome import Harm, Outcome
 from kschedx.replay.simulate.world import World
 
-MAX_NODES: Final = 50
+MAX_NODES_FOR_SAMPLING: Final = 50
 """The size of the largest cluster for which orders of events are sampled."""
 _MAX_SAMPLES: Final = 160
 _SAMPLES_WITHOUT_CHANGE: Final = 16
@@ -60,13 +60,13 @@ class SampledTiming(Timing, kw_only=True):
     spread: Fraction
     """The share by which a pod's time to stop shrinks with each step. Each pod draws its step."""
 
-    def stop(self, pod: Pod) -> Seconds:
-        full_seconds = Timing.stop(self, pod)
+    def seconds_to_stop(self, pod: Pod) -> Seconds:
+        full_seconds = Timing.seconds_to_stop(self, pod)
         step = self.choices.choose(_STOP_TIME_STEPS)
         return full_seconds * (1 - self.spread * step)
 
 
-def order_by_chance(number: int) -> Choices:
+def random_order(number: int) -> Choices:
     """Return the pseudo-random choices of the sample with this number; they are reproducible."""
     lags = _LAGS_ONCE_IN[number % len(_LAGS_ONCE_IN)]
     return Choices(sample=seed_of(number), by_chance=True, lags_once_in=lags)
@@ -126,13 +126,13 @@ class VictimSearch:
         """`outcomes` are those known so far, and `world` is the end state of the first one."""
         self._outcomes = list(outcomes)
         self._harm = Harm.across(outcomes)
-        self._distinct_harms = {outcome.harm.figures for outcome in outcomes}
+        self._distinct_harms = {outcome.harm.summary_key for outcome in outcomes}
         self._preemptors = _preemptors(world)
         self._has_several_preemptions = world.evictions.total() > 1
-        self._is_large_cluster = len(world.cluster.nodes) > MAX_NODES
+        self._is_large_cluster = len(world.cluster.nodes) > MAX_NODES_FOR_SAMPLING
         self._sample_count = 0
         self._last_sample_with_new_harm = 0
-        self._is_out_of_work = spare_limit(_SHARE_OF_WORK)
+        self._is_out_of_work = extra_work_limit_in_allowance(_SHARE_OF_WORK)
 
     @property
     def is_settled(self) -> bool:
@@ -152,17 +152,17 @@ class VictimSearch:
         )
 
     def next_order(self) -> Choices:
-        return order_by_chance(self._sample_count)
+        return random_order(self._sample_count)
 
     def add(self, outcome: Outcome, world: World) -> None:
         """Record the outcome and the end state of one more sample."""
         self._sample_count += 1
         self._outcomes.append(outcome)
-        self._distinct_harms.add(outcome.harm.figures)
+        self._distinct_harms.add(outcome.harm.summary_key)
         self._preemptors |= _preemptors(world)
         previous_harm = self._harm
         self._harm = Harm.across(self._outcomes)
-        if self._harm.figures != previous_harm.figures:
+        if self._harm.summary_key != previous_harm.summary_key:
             self._last_sample_with_new_harm = self._sample_count
 
     def outcome(self, before: InitialState) -> Outcome:
@@ -193,7 +193,7 @@ def _with_all_at_risk(
     if len(possible_victims) == _MAX_PODS_AT_RISK:
         return may_hit_any
     already_hit = {loss.workload for loss in harm.losses}
-    groups = by_workload(possible_victims, before).values()
+    groups = evictions_by_workload(possible_victims, before).values()
     at_risk = [group for group in groups if group.workload not in already_hit]
     if len(at_risk) > _MAX_WORKLOADS_AT_RISK:
         return may_hit_any
@@ -222,7 +222,9 @@ def _budgets_broken_by_evicting(pod_keys: Iterable[str], before: InitialState) -
     """Yield the keys of the disruption budgets that do not allow the eviction of all these pods."""
     budgets = before.snapshot.all(PodDisruptionBudget)
     # A budget is listed once for each pod that it covers.
-    covering = [name for key in pod_keys for name in before.budgets.of(before.store.pods[key].pod)]
+    covering = [
+        name for key in pod_keys for name in before.budgets.covering(before.store.pods[key].pod)
+    ]
     for name in set(covering):
         if covering.count(name) > budgets[name].status.disruptions_allowed:
             yield name

@@ -34,7 +34,7 @@ class Step(Record):
     """One thing that a person or a program does to the cluster."""
 
     def perform(self, simulation: Simulation) -> object:
-        """Carry out the step. Return its result for `Result.ends`; most steps return None."""
+        """Carry out the step. Return its entry in `Result.step_results`, which is usually None."""
         raise NotImplementedError
 
 

@@ -76,19 +76,19 @@ class Effect(Record):
         return min(self.before, self.wanted)
 
     @property
-    def is_short(self) -> bool:
+    def ends_with_fewer_pods(self) -> bool:
         """Whether the workload ends with fewer Ready pods than expected in some order of events."""
         return self.after.min < self.expected
 
     @property
-    def is_surely_short(self) -> bool:
+    def always_ends_with_fewer_pods(self) -> bool:
         """Whether the workload ends with fewer Ready pods than expected in every order."""
         return self.after.max < self.expected
 
     @property
     def ends_down(self) -> bool:
         """Whether the workload had a Ready pod, and ends with none in some order of events."""
-        return self.is_short and not self.after.min
+        return self.ends_with_fewer_pods and not self.after.min
 
     @property
     def dips(self) -> bool:
@@ -108,12 +108,12 @@ class Effect(Record):
     @property
     def is_harmed(self) -> bool:
         """Whether the workload is a bystander that is known to end with fewer Ready pods."""
-        return self.is_bystander and self.is_short and not self.not_checked
+        return self.is_bystander and self.ends_with_fewer_pods and not self.not_checked
 
     @property
     def is_serious(self) -> bool:
         """Whether the workload ends with fewer pods, has an outage, or violates its budget."""
-        suffers = self.is_short or self.goes_down or bool(self.broken_budgets)
+        suffers = self.ends_with_fewer_pods or self.goes_down or bool(self.broken_budgets)
         return suffers and not self.is_routine
 
     def without_recovery(self, why: str) -> Effect:
@@ -124,7 +124,7 @@ class Effect(Record):
         after = Range(self.lowest.min, self.after.max)
         return replace(self, after=after, not_checked=why, down_seconds=0, dip_seconds=0)
 
-    def untouched(self) -> Effect:
+    def as_untouched(self) -> Effect:
         """Return the effect in an order of events that spares the workload."""
         unchanged = Range.of(self.before)
         return Effect(
@@ -154,7 +154,7 @@ def lasting_losses(effects: Iterable[Effect]) -> tuple[LastingLoss, ...]:
     )
 
 
-def worse_than(effects: Iterable[Effect], baseline: Iterable[Effect]) -> list[Effect]:
+def effects_worse_than(effects: Iterable[Effect], baseline: Iterable[Effect]) -> list[Effect]:
     """Return those of `effects` that leave a bystander worse off than `baseline` does.
 
     For example, `effects` are those of a change with a fix, and `baseline` those without the fix.
@@ -165,7 +165,7 @@ def worse_than(effects: Iterable[Effect], baseline: Iterable[Effect]) -> list[Ef
         in_baseline = baseline_by_owner.get(effect.owner)
         if in_baseline is None:
             return effect.dips
-        ends_lower = effect.is_short and effect.after.min < in_baseline.after.min
+        ends_lower = effect.ends_with_fewer_pods and effect.after.min < in_baseline.after.min
         # The baseline's lasting outage becomes a temporary one, which is still worth reporting.
         comes_back = in_baseline.ends_down and not effect.ends_down
         return ends_lower or comes_back or effect.lowest.min < in_baseline.lowest.min
@@ -182,14 +182,16 @@ def worst_first(effects: Iterable[Effect]) -> tuple[Effect, ...]:
     def key(effect: Effect) -> tuple[object, ...]:
         expected = effect.expected or 1
         # The sum of both ends of the range sorts like its middle.
-        twice_remaining = effect.after.min + effect.after.max if effect.is_short else 2 * expected
+        twice_remaining = (
+            effect.after.min + effect.after.max if effect.ends_with_fewer_pods else 2 * expected
+        )
         lowest = effect.lowest.min if effect.dips else expected
         return not effect.is_serious, twice_remaining / expected, lowest / expected, effect.workload
 
     return tuple(sorted(effects, key=key))
 
 
-def worst_of_each(effects: Iterable[Effect]) -> tuple[Effect, ...]:
+def worst_per_workload(effects: Iterable[Effect]) -> tuple[Effect, ...]:
     """Return the worst effect on each workload, given the effects of several changes.
 
     An effect that `is_harmed` counts as worse than any that is not.
@@ -212,7 +214,7 @@ def combine_across_orders(orders: Sequence[Sequence[Effect]]) -> tuple[Effect, .
 def _combine_for_workload(effects: Sequence[Effect], order_count: int) -> Effect:
     """Combine the effects on one workload. An order of events without an effect has spared it."""
     first = effects[0]
-    with_spared = [*effects, first.untouched()] if len(effects) < order_count else effects
+    with_spared = [*effects, first.as_untouched()] if len(effects) < order_count else effects
     disruptions = {disruption for effect in effects for disruption in effect.disruptions}
     return replace(
         first,

@@ -27,12 +27,12 @@ from kschedx.replay.simulate.effect import BARE_POD, Effect, Range, worst_first
 from kschedx.replay.simulate.events import Disruption, SimulationEvent
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.live_pod import LivePod
-from kschedx.replay.simulate.other_pods import Anyway
-from kschedx.replay.simulate.placing import find_ample_node, find_fitting_node
+from kschedx.replay.simulate.other_pods import UnrelatedPreemptions
+from kschedx.replay.simulate.placing import find_fitting_node, find_node_with_alternatives
 from kschedx.replay.simulate.store import ObjectStore
 from kschedx.replay.simulate.world import World
 
-Identity = tuple[str, str]
+PodIdentity = tuple[str, str]
 """The key and the uid of a pod."""
 _MIN_AMPLE_NODES: Final = 10
 """The fewest other nodes that must fit a replacement pod for it to be placed without scoring."""
@@ -45,7 +45,7 @@ class EffectReader(Record, dict=True):
     before: InitialState
     """The cluster without the change. It differs from `world.initial` if a fix has edited that."""
     subjects: Collection[Owner] = ()
-    anyway: Anyway = Anyway(frozenset())
+    unrelated_preemptions: UnrelatedPreemptions = UnrelatedPreemptions(frozenset())
     """The preemptions that happen even without the change, and so are left out of the effects."""
 
     @cached_property
@@ -59,9 +59,13 @@ class EffectReader(Record, dict=True):
             self._effect_cache[owner] = self._compute_effect(owner)
         return self._effect_cache[owner]
 
-    def ready_in(self, pods: Iterable[LivePod]) -> set[Identity]:
+    def ready_identities(self, pods: Iterable[LivePod]) -> set[PodIdentity]:
         """Return those of `pods` that are Ready, apart from pods that are preempted anyway."""
-        return {(live.key, live.uid) for live in pods if live.ready and not self.anyway.has(live)}
+        return {
+            (live.key, live.uid)
+            for live in pods
+            if live.ready and not self.unrelated_preemptions.involves(live)
+        }
 
     @cached_property
     def _effect_cache(self) -> dict[Owner, Effect]:
@@ -72,8 +76,8 @@ class EffectReader(Record, dict=True):
         """The events of each workload. Only those of a subject include what happens anyway."""
         events: dict[Owner, list[SimulationEvent]] = {}
         for event in self.world.events:
-            owner = owner_in(event)
-            if owner in self.subjects or not self.anyway.has(event.pod):
+            owner = workload_of_event(event)
+            if owner in self.subjects or not self.unrelated_preemptions.involves(event.pod):
                 events.setdefault(owner, []).append(event)
         return events
 
@@ -104,7 +108,7 @@ class EffectReader(Record, dict=True):
 
     def _places_pending_pod(self, event: SimulationEvent) -> bool:
         """Return whether the event gives a node to a pod that was Pending until the change."""
-        binds_old_pod = event.code == "bound" and self.before.has(event.pod)
+        binds_old_pod = event.code == "bound" and self.before.has_pod(event.pod)
         return binds_old_pod and event.pod.key not in self._bound_at_start
 
     def _compute_effect(self, owner: Owner) -> Effect:
@@ -112,9 +116,9 @@ class EffectReader(Record, dict=True):
         events = self._events_by_owner.get(owner, ())
         pods_before = active_pods_of(owner, self.before.store)
         pods_after = active_pods_of(owner, world.store)
-        ready_before = len(self.ready_in(pods_before))
+        ready_before = len(self.ready_identities(pods_before))
         wanted = self._wanted_pods(owner, pods_before)
-        ready_at_start = self.ready_in(active_pods_of(owner, world.initial.store))
+        ready_at_start = self.ready_identities(active_pods_of(owner, world.initial.store))
         timeline, ready_after = ready_counts(ready_at_start, events)
         lowest = min(ready_before, *(count for _, count in timeline))
         stops = [event for event in events if event.disruption and event.pod.node]
@@ -131,13 +135,15 @@ class EffectReader(Record, dict=True):
         is_subject = owner in self.subjects
         disruptions = {event.disruption for event in stops}
         effect = Effect(
-            workload=ObjectName(*owner) if is_subject else name_of(owner, pods_before, self.before),
+            workload=ObjectName(*owner)
+            if is_subject
+            else workload_display_name(owner, pods_before, self.before),
             owner=owner,
             wanted=wanted,
             before=ready_before,
             lowest=Range.of(min(lowest, ready_after)),
             after=Range(ready_after, most_ready_after),
-            evicted=Range.of(sum(self.before.has_on_node(event.pod) for event in stops)),
+            evicted=Range.of(sum(self.before.has_pod_on_node(event.pod) for event in stops)),
             disruptions=tuple(disruption for disruption in Disruption if disruption in disruptions),
             broken_budgets=self._broken_budgets(stops) or self._broken_by_own_change(owner, lowest),
             not_checked=doubt,
@@ -167,7 +173,7 @@ class EffectReader(Record, dict=True):
             return ()
         events = self._events_by_owner.get(owner, ())
         stops = [
-            event for event in events if event.disruption and self.before.has_on_node(event.pod)
+            event for event in events if event.disruption and self.before.has_pod_on_node(event.pod)
         ]
         return stops if all(event.disruption is Disruption.PREEMPTED for event in stops) else ()
 
@@ -187,13 +193,13 @@ class EffectReader(Record, dict=True):
         ample = max(len(preemptions), _MIN_AMPLE_NODES)
         for event in preemptions:
             view, cluster = cluster.with_replacement(self.before.store.pods[event.pod.key].pod)
-            node = find_ample_node(view, cluster, world.scheduler, ample)
+            node = find_node_with_alternatives(view, cluster, world.scheduler, ample)
             if not node:
                 node = find_fitting_node(view, cluster, world.scheduler)
             if node:
                 cluster = world.scheduler.bind(view, cluster, node)
             # Adding 0 still creates the entry, which shows that the workload was examined.
-            without_node[owner_in(event)] += 0 if node else 1
+            without_node[workload_of_event(event)] += 0 if node else 1
         return without_node
 
     def _why_replacement_unknown(
@@ -211,7 +217,7 @@ class EffectReader(Record, dict=True):
         is_known = without_node is not None and workload_kind(owner.kind).recreates_deleted_pods
         # The copies were placed without the autoscaler, which may add nodes for the rest.
         may_get_new_node = bool(without_node and world.autoscaling)
-        return "" if is_known and not may_get_new_node else why_not_simulated(owner)
+        return "" if is_known and not may_get_new_node else why_no_controller(owner)
 
     def _broken_budgets(self, stops: Sequence[SimulationEvent]) -> tuple[str, ...]:
         pods = {(event.pod.key, event.pod.uid) for event in stops}
@@ -235,7 +241,9 @@ class EffectReader(Record, dict=True):
         if lowest >= len(ready) or not wanted:
             return ()
         broken = []
-        common_budgets = set.intersection(*(set(world.budgets.of(live.pod)) for live in ready))
+        common_budgets = set.intersection(
+            *(set(world.budgets.covering(live.pod)) for live in ready)
+        )
         for key in common_budgets:
             if key not in world.initial.snapshot.all(PodDisruptionBudget):
                 continue
@@ -248,7 +256,7 @@ class EffectReader(Record, dict=True):
         return tuple(sorted(broken))
 
     @cached_property
-    def _broken_budgets_by_pod(self) -> Mapping[Identity, Sequence[str]]:
+    def _broken_budgets_by_pod(self) -> Mapping[PodIdentity, Sequence[str]]:
         """For each pod that is stopped without the eviction API, the budgets that this violates.
 
         The stopped pods are counted here, because a budget's status is updated only later: each
@@ -263,12 +271,14 @@ class EffectReader(Record, dict=True):
         if not initial_budgets or not any(ignores_budgets):
             return {}
         pods_down = Counter[str]()
-        broken = dict[Identity, list[str]]()
+        broken = dict[PodIdentity, list[str]]()
         for event in self.world.events:
             if event.code == "ready":
-                pods_down.subtract(initial.budgets.of(event.pod.pod))
+                pods_down.subtract(initial.budgets.covering(event.pod.pod))
             elif event.pod.ready and (event.code == "deleted" or event.disruption):
-                for key in filter(final_budgets.__contains__, initial.budgets.of(event.pod.pod)):
+                for key in filter(
+                    final_budgets.__contains__, initial.budgets.covering(event.pod.pod)
+                ):
                     pods_down[key] += 1
                     ignores_budget = event.disruption not in (None, Disruption.EVICTED)
                     if ignores_budget and pods_down[key] > _spare_pods(initial_budgets[key]):
@@ -285,7 +295,7 @@ class EffectReader(Record, dict=True):
 
 
 def ready_counts(
-    ready: Iterable[Identity], events: Iterable[SimulationEvent]
+    ready: Iterable[PodIdentity], events: Iterable[SimulationEvent]
 ) -> tuple[list[tuple[Seconds, int]], int]:
     """Return (time, number of Ready pods) after each change, and the number in the end.
 
@@ -316,7 +326,7 @@ def _seconds_below(limit: int, counts: Sequence[tuple[Seconds, int]]) -> int:
     return math.ceil(sum(spans))
 
 
-def owner_in(event: SimulationEvent) -> Owner:
+def workload_of_event(event: SimulationEvent) -> Owner:
     """Return the workload of an event's pod, which may be the pod itself."""
     return event.workload or Owner(BARE_POD, *event.pod.key.split("/", 1))
 
@@ -328,7 +338,7 @@ def active_pods_of(owner: Owner, store: ObjectStore) -> list[LivePod]:
     return [live for live in store.pods_of_workload(owner) if live.active]
 
 
-def name_of(owner: Owner, pods: Sequence[LivePod], state: InitialState) -> ObjectName:
+def workload_display_name(owner: Owner, pods: Sequence[LivePod], state: InitialState) -> ObjectName:
     """Return the name under which a report shows the workload `owner` of these pods.
 
     That is the Deployment, even if only its ReplicaSet was read.
@@ -339,7 +349,7 @@ def name_of(owner: Owner, pods: Sequence[LivePod], state: InitialState) -> Objec
     return ObjectName(kind, owner.namespace, name)
 
 
-def why_not_simulated(owner: Owner) -> str:
+def why_no_controller(owner: Owner) -> str:
     """Return why the simulation has no controller for a workload."""
     is_known = owner.kind in WORKLOADS_BY_NAME
     return (Unknown.OWNER_NOT_FOUND if is_known else Unknown.OWNER_NOT_SIMULATED).of(owner)
@@ -358,6 +368,6 @@ def _spare_pods(budget: PodDisruptionBudget) -> int:
 def budgets_left_broken(world: World, owner: Owner) -> list[str]:
     """Return the budgets of a workload that have too few Ready pods in the end."""
     pods = world.initial.store.pods_of_workload(owner)
-    keys = sorted({key for live in pods for key in world.budgets.of(live.pod)})
+    keys = sorted({key for live in pods for key in world.budgets.covering(live.pod)})
     statuses = ((key, world.snapshot.all(PodDisruptionBudget)[key].status) for key in keys)
     return [key for key, status in statuses if status.current_healthy < status.desired_healthy]

@@ -28,9 +28,9 @@ from kschedx.replay.simulate.effect import BARE_POD, Effect, Range, worst_first
 from kschedx.replay.simulate.effect_reader import (
     EffectReader,
     active_pods_of,
-    name_of,
-    owner_in,
     ready_counts,
+    workload_display_name,
+    workload_of_event,
 )
 from kschedx.replay.simulate.events import Disruption, SimulationEvent
 from kschedx.replay.simulate.initial_state import InitialState
@@ -56,7 +56,7 @@ class EndState(Record, dict=True):
     world: World
     owner: Owner
     before: InitialState
-    whole: EffectReader | None = None
+    whole_change: EffectReader | None = None
     """The effects of a whole rollout or drain; None if only `owner` is of interest.
 
     If it is set, every preemption counts as a cost, unless it would also happen without the change.
@@ -101,12 +101,12 @@ class EndState(Record, dict=True):
 
     @cached_property
     def _reader(self) -> EffectReader:
-        return self.whole or EffectReader(self.world, self.before, {self.owner})
+        return self.whole_change or EffectReader(self.world, self.before, {self.owner})
 
     def _effects(self) -> tuple[Effect, ...]:
-        if self.whole is not None:
-            return self.whole.effects if self.events is None else ()
-        owners = {self.owner, *by_workload(self._victims, self.before)}
+        if self.whole_change is not None:
+            return self.whole_change.effects if self.events is None else ()
+        owners = {self.owner, *evictions_by_workload(self._victims, self.before)}
         return worst_first(map(self._reader.effect, sorted(owners)))
 
     # The workload
@@ -153,7 +153,7 @@ class EndState(Record, dict=True):
         return self._controller.updated_pods(pods) if self._controller else pods
 
     def _is_own_event(self, event: SimulationEvent) -> bool:
-        return owner_in(event) == self.owner
+        return workload_of_event(event) == self.owner
 
     @cached_property
     def _own_events(self) -> list[SimulationEvent]:
@@ -164,7 +164,7 @@ class EndState(Record, dict=True):
         """Whether a pod that had a node was deleted, although the workload was not scaled down."""
         deleted = (event.pod for event in self._own_events if event.code == "deleted")
         deletes_placed_pod = any(
-            self.before.has(live) and self.before.store.pods[live.key].node for live in deleted
+            self.before.has_pod(live) and self.before.store.pods[live.key].node for live in deleted
         )
         return deletes_placed_pod and self._wanted >= self._wanted_before
 
@@ -198,7 +198,11 @@ class EndState(Record, dict=True):
             return Stop(StopCode.NOT_READY, unready[0].key)
         old_pods = [live for live in pods if live not in self._updated_pods]
         healthy = not unready and len(pods) == self._wanted
-        setting = self._controller.held_by(old_pods, healthy=healthy) if self._controller else ""
+        setting = (
+            self._controller.why_update_is_held(old_pods, healthy=healthy)
+            if self._controller
+            else ""
+        )
         if setting:
             return Stop(StopCode.HELD, reason=setting)
         return Stop(StopCode.STALLED, unready[0].key if unready else "")
@@ -229,7 +233,7 @@ class EndState(Record, dict=True):
         """The preemptions that count as a cost of this outcome.
 
         They are those by the workload's pods, by the replacements of their victims, and by any pod
-        on a node that the fix has changed, as by an uncordon. See also `whole`.
+        on a node that the fix has changed, as by an uncordon. See also `whole_change`.
         """
         preemptions = list[SimulationEvent]()
         victim_owners = set[Owner | None]()
@@ -237,8 +241,11 @@ class EndState(Record, dict=True):
             if event.code != "preempts":
                 continue
             pod = event.pod
-            replaces_victim = pod.owner in victim_owners and not self.world.initial.has(pod)
-            is_due_to_change = self.whole is not None and not self.whole.anyway.has(pod)
+            replaces_victim = pod.owner in victim_owners and not self.world.initial.has_pod(pod)
+            is_due_to_change = (
+                self.whole_change is not None
+                and not self.whole_change.unrelated_preemptions.involves(pod)
+            )
             if (
                 self._is_own_event(event)
                 or replaces_victim
@@ -274,14 +281,14 @@ class EndState(Record, dict=True):
         counts only if it has no controller, or in a rollout or drain, where it may run for a while.
         """
         stopped = (live for event in self._preemptions for live in event.facts["stops"])
-        keys = dict.fromkeys(live.key for live in stopped if self.before.has(live))
+        keys = dict.fromkeys(live.key for live in stopped if self.before.has_pod(live))
         pods = filter(None, map(self.before.store.pods.get, keys))
-        may_run = self.whole is not None
+        may_run = self.whole_change is not None
         return [live for live in pods if live.active and (live.node or may_run or not live.owner)]
 
     def _evictions(self) -> Iterator[Evictions]:
         """Yield the preempted pods of each workload, with the number that get a node again."""
-        for owner, lost in by_workload(self._victims, self.before).items():
+        for owner, lost in evictions_by_workload(self._victims, self.before).items():
             effect = self._reader.effect(owner)
             not_returning = len(lost.pods) if owner.kind == BARE_POD else effect.unplaced
             if not lost.nodes:  # they were Pending before, so the effect counts no loss
@@ -293,7 +300,7 @@ class EndState(Record, dict=True):
     def _awaited_autoscaler(self, owner: Owner) -> str:
         """Return the autoscaler that has added the node of a new pod of `owner`; "" if none."""
         for live in active_pods_of(owner, self.world.store):
-            if not self.before.has(live) and (node := self.world.scaled_up.get(live.node)):
+            if not self.before.has_pod(live) and (node := self.world.scaled_up.get(live.node)):
                 return autoscaler_of_node(node)
         return ""
 
@@ -301,8 +308,8 @@ class EndState(Record, dict=True):
         """Return the spared workloads whose pods the scheduler could just as well have chosen."""
         keys = {key for event in self._preemptions for key in event.facts["equals"]}
         pods = [live for live in map(self.before.store.pods.get, keys) if live and live.node]
-        possible = by_workload(pods, self.before)
-        chosen = by_workload(self._victims, self.before)
+        possible = evictions_by_workload(pods, self.before)
+        chosen = evictions_by_workload(self._victims, self.before)
         return tuple(sorted(possible[owner].workload for owner in possible.keys() - chosen.keys()))
 
     def _broken_budgets(self) -> tuple[str, ...]:
@@ -386,7 +393,7 @@ class GroupEndState(EndState, kw_only=True):
         return event.pod.key in self.keys
 
     def _ready_counts(self) -> tuple[int, int, int]:
-        ready_in = self._reader.ready_in
+        ready_in = self._reader.ready_identities
         ready_before = len(ready_in(self._pods_in(self.before.store)))
         ready_at_start = ready_in(self._pods_in(self.world.initial.store))
         timeline, ready_after = ready_counts(ready_at_start, self._own_events)
@@ -416,7 +423,7 @@ def _count_with_node(owner: Owner, store: ObjectStore) -> int:
     return sum(bool(live.node) for live in active_pods_of(owner, store))
 
 
-def by_workload(pods: Iterable[LivePod], before: InitialState) -> dict[Owner, Evictions]:
+def evictions_by_workload(pods: Iterable[LivePod], before: InitialState) -> dict[Owner, Evictions]:
     """Group evicted pods by workload. The results assume that every replacement gets a node."""
     groups: dict[Owner, list[LivePod]] = {}
     for live in pods:
@@ -425,7 +432,7 @@ def by_workload(pods: Iterable[LivePod], before: InitialState) -> dict[Owner, Ev
     evictions = {}
     for owner, lost in groups.items():
         evictions[owner] = Evictions(
-            workload=name_of(owner, lost, before),
+            workload=workload_display_name(owner, lost, before),
             pods=tuple(live.key for live in lost),
             # A victim that was Pending before has got a node meanwhile.
             of=_count_with_node(owner, before.store) + sum(not live.node for live in lost),
@@ -436,7 +443,7 @@ def by_workload(pods: Iterable[LivePod], before: InitialState) -> dict[Owner, Ev
     return evictions
 
 
-def with_moves(
+def add_moved_pods(
     outcome: Outcome, keys: Sequence[str], before: InitialState, not_replaced: Container[str] = ()
 ) -> Outcome:
     """Add to an outcome the cost of the running pods that a fix evicts before the simulation.
@@ -446,7 +453,7 @@ def with_moves(
     """
     moves: dict[Owner, Evictions] = {}
     moved_pods = map(before.store.pods.__getitem__, keys)
-    for owner, move in by_workload(moved_pods, before).items():
+    for owner, move in evictions_by_workload(moved_pods, before).items():
         moves[owner] = replace(move, returning=sum(key not in not_replaced for key in move.pods))
     lowest = outcome.lowest_ready
     if any(move.workload == outcome.workload for move in moves.values()):
@@ -459,7 +466,8 @@ def with_moves(
         effects=worst_first(effects.values()),
         lowest_ready=lowest,
         evictions=(*(replace(move, is_move=True) for move in moves.values()), *outcome.evictions),
-        otherwise=outcome.otherwise and with_moves(outcome.otherwise, keys, before, not_replaced),
+        otherwise=outcome.otherwise
+        and add_moved_pods(outcome.otherwise, keys, before, not_replaced),
     )
 
 

@@ -64,7 +64,9 @@ def is_in_phase_pending(world: World, live: LivePod) -> bool:
     """
     if live.pod.status.phase == "Pending":
         return True
-    return not world.initial.has(live) and world.initial.unready.stays_pending(live, world.store)
+    return not world.initial.has_pod(live) and world.initial.unready.stays_pending(
+        live, world.store
+    )
 
 
 class EvictionApi:
@@ -81,7 +83,7 @@ class EvictionApi:
         `grace_seconds` overrides the pod's own grace period.
         """
         world = self._world
-        budgets = tuple(sorted(world.budgets.of(live.pod)))
+        budgets = tuple(sorted(world.budgets.covering(live.pod)))
         if live.terminal or live.terminating or is_in_phase_pending(world, live):
             budgets = ()  # budgets protect only running pods
         if len(budgets) > 1:

@@ -50,7 +50,7 @@ from kschedx.replay.simulate.run import Result, run
 from kschedx.replay.simulate.simulation import Simulation
 from kschedx.replay.simulate.world import World
 
-LACKS: Final = (StopCode.NO_NODE, StopCode.REFUSED, StopCode.CANNOT_START)
+LACKING_STOP_CODES: Final = (StopCode.NO_NODE, StopCode.REFUSED, StopCode.CANNOT_START)
 """The stops at which a pod lacks something: a node, admission, or what it needs to start."""
 _SAMPLE_SEEDS: Final = (282475249, 1622650073)
 """The seeds of the further orders of events that are sampled if pods compete for room."""
@@ -60,10 +60,10 @@ _MAX_SINGLE_JOINS: Final = 20
 Each node that joins alone makes the scheduler try all waiting pods again, which is slow.
 """
 _WORK_SHARE_FOR_WAITING: Final = 2
-"""The computing budget of `after_waiting`, as a multiple of `MAX_EXTRA_WORK`."""
+"""The computing budget of `simulate_waiting`, as a multiple of `MAX_EXTRA_WORK`."""
 
 
-class Wanted(enum.Enum):
+class WantedOutcome(enum.Enum):
     """Which outcomes a caller has a use for.
 
     Once it is clear that the outcome is of no use, no further orders of events are simulated.
@@ -78,11 +78,11 @@ class Wanted(enum.Enum):
     """Like `REACHES_GOAL`, and no pod is preempted."""
 
     def includes(self, outcome: Outcome) -> bool:
-        if self is Wanted.WITHOUT_VICTIMS:
+        if self is WantedOutcome.WITHOUT_VICTIMS:
             return outcome.reaches_goal and not outcome.victims
-        if self is Wanted.MAY_REACH_GOAL:
+        if self is WantedOutcome.MAY_REACH_GOAL:
             return outcome.best.reaches_goal or bool(outcome.best.not_checked)
-        return self is Wanted.ANY or outcome.reaches_goal
+        return self is WantedOutcome.ANY or outcome.reaches_goal
 
 
 class _SimulatedOrder(NamedTuple):
@@ -104,9 +104,9 @@ class Experiment(Record, dict=True):
     """The workload whose outcome is wanted."""
     item: Rollable | None = None
     """The version of the workload to apply; None if its controller is not simulated."""
-    in_turn: Sequence[str] = ()
+    sequential_nodes: Sequence[str] = ()
     """New nodes that join one at a time, each once the previous one has taken its pods."""
-    late: Sequence[str] = ()
+    late_nodes: Sequence[str] = ()
     """New nodes that may join only after the other edits have had their effect.
 
     Both cases are simulated: they exist from the start, or they join later, one by one.
@@ -115,7 +115,7 @@ class Experiment(Record, dict=True):
     """The keys of the Pending pods that the outcome is about; empty for those of `owner`."""
     deleted_later: Sequence[str] = ()
     """Waiting pods that are deleted once `item` is applied. Until then, they may preempt."""
-    others: Sequence[Workload] = ()
+    other_workloads: Sequence[Workload] = ()
     """Other workloads that are applied with `item`."""
 
     @classmethod
@@ -135,7 +135,7 @@ class Experiment(Record, dict=True):
             owner = top_owner
         return cls(control_plane, before, snapshot, owner)
 
-    def outcome(self, wanted: Wanted = Wanted.ANY) -> Outcome:
+    def outcome(self, wanted: WantedOutcome = WantedOutcome.ANY) -> Outcome:
         """Return the workload's worst outcome over the orders of events that can differ."""
         result, first = self._first_run
         if result.world.count_unsimulated_pods(self.owner):
@@ -149,7 +149,7 @@ class Experiment(Record, dict=True):
             result = self._first_run.result
             # The restart continues that simulation and changes it, so drop it from the cache.
             del vars(self)["_first_run"]
-            return replace(outcome, next_rollout=next_rollout(result, self.item))
+            return replace(outcome, next_rollout=find_stop_of_restart(result, self.item))
         return outcome
 
     @cached_property
@@ -166,31 +166,35 @@ class Experiment(Record, dict=True):
         """Simulate only one unfavourable order of events, with the oldest pods first."""
         return self._run(Choices(), by_age=True).outcome
 
-    def to_its_end(self) -> Result:
+    def simulate_to_end(self) -> Result:
         """Simulate one order of events to its end, even if the rollout is sure to complete."""
         return self._run(Choices(), by_age=True).result.continue_with(Settle())
 
     def outcome_in(self, world: World) -> Outcome:
         """Return the outcome in a simulation that has ended."""
         waiting = filter(None, map(world.store.pods.get, world.cache.waiting))
-        replacements = (live for live in waiting if not world.initial.has(live))
+        replacements = (live for live in waiting if not world.initial.has_pod(live))
         if self.group:
             pods = filter(None, map(world.store.pods.get, sorted(self.group)))
             mark_unknown_scale_ups(world, [*pods, *replacements])
             return GroupEndState(world, self.owner, self.before, keys=self.group).outcome()
         mark_unknown_scale_ups(world, [*active_pods_of(self.owner, world.store), *replacements])
         outcome = read_outcome(world, self.owner, self.before)
-        other_outcomes = (read_outcome(world, Owner.of(item), self.before) for item in self.others)
+        other_outcomes = (
+            read_outcome(world, Owner.of(item), self.before) for item in self.other_workloads
+        )
         stuck_neighbours = tuple(filter(None, map(StuckNeighbour.of, other_outcomes)))
         return replace(outcome, stuck_neighbours=stuck_neighbours)
 
-    def _outcome_over_all_orders(self, first: Outcome, world: World, wanted: Wanted) -> Outcome:
+    def _outcome_over_all_orders(
+        self, first: Outcome, world: World, wanted: WantedOutcome
+    ) -> Outcome:
         """Simulate the other orders of events, and sample more of them if pods preempt.
 
         `first` and `world` are the outcome and the end state of the first simulation.
         """
         # Further orders cannot improve the worst outcome. Only MAY_REACH_GOAL looks at the best.
-        if wanted is not Wanted.MAY_REACH_GOAL and not wanted.includes(first):
+        if wanted is not WantedOutcome.MAY_REACH_GOAL and not wanted.includes(first):
             return first
         outcomes = [first, *self._other_outcomes(first, world)]
         worst = Outcome.worst_of(outcomes)
@@ -206,15 +210,17 @@ class Experiment(Record, dict=True):
 
     def _other_outcomes(self, first: Outcome, world: World) -> Iterator[Outcome]:
         """Yield the outcomes of the orders of events that the first simulation suggests trying."""
-        if self.late:
-            yield self._run(Choices(), self.late).outcome
+        if self.late_nodes:
+            yield self._run(Choices(), self.late_nodes).outcome
         old_nodes = self.before.cluster.nodes
         all_nodes = world.initial.cluster.nodes
         adds_several_nodes = len(all_nodes) > len(old_nodes) + 1
-        if adds_several_nodes and len(all_nodes) <= chance.MAX_NODES:
+        if adds_several_nodes and len(all_nodes) <= chance.MAX_NODES_FOR_SAMPLING:
             # Real nodes join one by one.
             added = [
-                name for name in all_nodes if name not in old_nodes and name not in self.in_turn
+                name
+                for name in all_nodes
+                if name not in old_nodes and name not in self.sequential_nodes
             ]
             if first.others_placed:
                 # The workload's pods may be in back-off each time, so that other pods come first.
@@ -227,7 +233,7 @@ class Experiment(Record, dict=True):
             yield self._run(choices).outcome
         if first.victims or not first.reaches_goal or world.scale_up_varies:
             # The opposite of every choice shows how much better it can end.
-            yield self._run(Choices(last=True), with_ties=True).outcome
+            yield self._run(Choices(takes_last_option=True), with_ties=True).outcome
 
     def _sampled_outcomes(self, first: Outcome, world: World) -> Iterator[Outcome]:
         """Yield the outcomes of pseudo-random orders, if other pods compete with the workload's."""
@@ -246,7 +252,7 @@ class Experiment(Record, dict=True):
             outcome = self._run(choices, by_age=True).outcome
             yield outcome
             adds_nothing = outcome == first and not scale_up_varies
-            if adds_nothing and len(world.cluster.nodes) > chance.MAX_NODES:
+            if adds_nothing and len(world.cluster.nodes) > chance.MAX_NODES_FOR_SAMPLING:
                 return  # in a large cluster, another simulation is not worth its cost
 
     def _depends_on_preemption_timing(self, first: Outcome, world: World) -> bool:
@@ -301,7 +307,7 @@ class Experiment(Record, dict=True):
         item: Workload | None = self.item
         own_pods = {live.key: live for live in active_pods_of(self.owner, store)}
         # A node that joins later is in the snapshot already, but stays cordoned until then.
-        setup: list[Step] = [Cordon((*self.in_turn, *late))]
+        setup: list[Step] = [Cordon((*self.sequential_nodes, *late))]
         if (
             stored
             and stored.runs_to_completion
@@ -316,19 +322,19 @@ class Experiment(Record, dict=True):
         def is_late(pod: PodView) -> bool:
             # The workload's pods come last, except in the most favourable order of events.
             is_own = pod.key in own_pods
-            return not is_own if choices.last else is_own
+            return not is_own if choices.takes_last_option else is_own
 
         def queued_later(world: World) -> frozenset[str]:
             waiting = [own_pods[key] for key in world.cache.waiting if key in own_pods]
             # Between the deletion and the creation of a Job, any pod may take its room.
-            is_recreated = any(map(self.before.has_on_node, waiting))
+            is_recreated = any(map(self.before.has_pod_on_node, waiting))
             if others_first or (is_recreated and choices.choose(2) == 0):
                 return frozenset(live.key for live in waiting)
             return frozenset()
 
         completion = CertainCompletion(self.owner)
         steps = (
-            Apply((*self.others, *filter(None, [item]))),
+            Apply((*self.other_workloads, *filter(None, [item]))),
             DeletePods(tuple(self.deleted_later)),
             *self._steps_to_join_nodes(late),
             _QueueHeldPods(),
@@ -348,7 +354,7 @@ class Experiment(Record, dict=True):
         if late:
             yield Settle()
         joining_with_last = late[_MAX_SINGLE_JOINS:-1]
-        for name in (*late, *self.in_turn):
+        for name in (*late, *self.sequential_nodes):
             yield Uncordon(name)
             if name not in joining_with_last:
                 yield Settle()
@@ -386,7 +392,7 @@ def _as_completed(outcome: Outcome) -> Outcome:
     )
 
 
-def next_rollout(result: Result, item: Rollable) -> Stop | None:
+def find_stop_of_restart(result: Result, item: Rollable) -> Stop | None:
     """Restart a workload in a finished simulation, and return what stops its first new pod.
 
     Return None if that pod starts or may start, or if no restart can be simulated. This continues
@@ -401,14 +407,14 @@ def next_rollout(result: Result, item: Rollable) -> Stop | None:
     )
     mark_unknown_scale_ups(world, active_pods_of(owner, world.store))
     after = read_outcome(world, owner)
-    if after.stop is None or after.stop.code not in LACKS:
+    if after.stop is None or after.stop.code not in LACKING_STOP_CODES:
         return None
     if after.ready or after.not_checked:  # a new pod has started, or it may
         return None
     return after.stop
 
 
-def after_waiting(control_plane: ControlPlane, snapshot: Snapshot) -> World | None:
+def simulate_waiting(control_plane: ControlPlane, snapshot: Snapshot) -> World | None:
     """Simulate the unchanged cluster until it is idle, to see which Pending pods get a node.
 
     Return the end state, or None if the simulation exceeds its computing budget.
@@ -421,8 +427,8 @@ def after_waiting(control_plane: ControlPlane, snapshot: Snapshot) -> World | No
     return None if is_out_of_work() else world
 
 
-def is_too_varied(cluster: ClusterView, scheduler: Scheduler) -> bool:
-    """Return whether the Pending pods have so many sizes that `after_waiting` would give up.
+def has_too_many_pod_sizes(cluster: ClusterView, scheduler: Scheduler) -> bool:
+    """Return whether the Pending pods have so many sizes that `simulate_waiting` would give up.
 
     Each distinct set of requests needs at least one scheduling attempt of its own.
     """

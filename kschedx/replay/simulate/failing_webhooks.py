@@ -14,10 +14,10 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.ownership import Owner, owner_of, pods_in_namespace
 from kschedx.model.cluster.pod_creation import CreationRefusal
-from kschedx.model.cluster.reported_refusals import WEBHOOK_FAILS, lasts
+from kschedx.model.cluster.reported_refusals import WEBHOOK_FAILS, refusal_still_applies
 from kschedx.model.cluster.webhooks import (
-    CONFIGURATIONS,
-    is_asked,
+    WEBHOOK_CONFIGURATION_KINDS,
+    is_called_for,
     webhooks_named,
     webhooks_without_endpoint,
 )
@@ -72,7 +72,7 @@ class FailingWebhooks:
         # A webhook has no Ready pod, but no report applies. The refusal is not certain, because the
         # webhook's own pod may be about to start.
         for webhook in webhooks_without_endpoint(now):
-            if is_asked(webhook, pod, now) is not False:
+            if is_called_for(webhook, pod, now) is not False:
                 message = Unknown.WEBHOOK_NOT_READY.of(webhook.name, webhook.service)
                 yield CreationRefusal(WEBHOOK_FAILS, message, name=webhook.name, is_certain=False)
                 return
@@ -81,12 +81,12 @@ class FailingWebhooks:
         """Return the refusal that a reported failure predicts for `pod`; None if there is none."""
         refusal = call.refusal
         report = call.refusal.report
-        if report is None or not lasts(report, call.namespace, now):
+        if report is None or not refusal_still_applies(report, call.namespace, now):
             return None
         if webhooks := [webhook for _, webhook in webhooks_named(refusal.name, now)]:
-            # `is_asked` is True, False, or None if it is unknown whether the webhook is called.
+            # `is_called_for` returns None if it is unknown whether the webhook is called.
             is_called = {
-                is_asked(webhook, pod, now) for webhook in webhooks if webhook.fails_closed
+                is_called_for(webhook, pod, now) for webhook in webhooks if webhook.fails_closed
             }
             if is_called <= {False}:
                 return None
@@ -97,7 +97,7 @@ class FailingWebhooks:
             return replace(refusal, is_certain=True in is_called and len(configurations) == 1)
 
         # Without the webhook's configuration, it is unknown which pods it is called for.
-        configurations_were_read = all(map(self._snapshot.read, CONFIGURATIONS))
+        configurations_were_read = all(map(self._snapshot.read, WEBHOOK_CONFIGURATION_KINDS))
         if pod.namespace != call.namespace and configurations_were_read:
             return None
         last_creation = _latest_creation_time(pods_in_namespace(self._snapshot, pod.namespace))
@@ -116,7 +116,7 @@ class FailingWebhooks:
         admitted_pods = []
         for pod in snapshot.all(Pod).values():
             is_newer = (pod.metadata.creation_timestamp or "") > earliest_failure
-            if is_newer and any(is_asked(webhook, pod, snapshot) for webhook in webhooks):
+            if is_newer and any(is_called_for(webhook, pod, snapshot) for webhook in webhooks):
                 admitted_pods.append(pod)
         return _latest_creation_time(admitted_pods)
 

@@ -16,9 +16,9 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.model.api.node import (
-    JUST_FAILED,
     NO_EXECUTE,
     NO_SCHEDULE,
+    SIMULATED_FAILURE_CONDITION,
     TAINT_PREFIX,
     Node,
     Taint,
@@ -86,7 +86,7 @@ class FailNodes(Step):
         other_conditions = (
             condition for condition in node.status.conditions if condition.type != "Ready"
         )
-        status = replace(node.status, conditions=(*other_conditions, JUST_FAILED))
+        status = replace(node.status, conditions=(*other_conditions, SIMULATED_FAILURE_CONDITION))
         taints = (
             (_UNREACHABLE_NO_SCHEDULE, _UNREACHABLE_NO_EXECUTE, OUT_OF_SERVICE)
             if self.out_of_service
@@ -99,14 +99,14 @@ def _plan_taints(world: World, names: Sequence[str]) -> None:
     """Plan the NoExecute taint of each failed node, or note why it gets none."""
     zones = zones_of(world.snapshot.all(Node).values(), names)
     if any(zone.size for zone in zones) and all(zone.is_down for zone in zones):
-        world.never_tainted = dict.fromkeys(names, Stopped.ALL_NODES_DOWN.of())
+        world.why_no_eviction = dict.fromkeys(names, Stopped.ALL_NODES_DOWN.of())
         return
     noticed_at = world.now + grace_seconds(world.server.minor)
     for zone in zones:
         if (interval := zone.seconds_per_node) is None:
             # Most of a small zone is down. Nodes without a zone label form a nameless zone.
             why = Stopped.MOST_OF_ZONE_DOWN if zone.name else Stopped.MOST_NODES_DOWN
-            world.never_tainted |= dict.fromkeys(
+            world.why_no_eviction |= dict.fromkeys(
                 zone.failed, why.of(zone.unready, zone.size, zone.name)
             )
             continue

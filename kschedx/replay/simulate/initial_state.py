@@ -25,23 +25,27 @@ from kschedx.model.api.storage import PersistentVolume
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.attachments import (
     ATTACHMENT_KINDS,
-    Attached,
+    VolumeAttachmentState,
     find_attachments,
     holds_volumes,
 )
 from kschedx.model.cluster.budgets import BudgetIndex
 from kschedx.model.cluster.claims import claim_name
 from kschedx.model.cluster.clock import Calendar, timestamps_of
-from kschedx.model.cluster.ownership import Owner, labelled_owner, labelled_owners
+from kschedx.model.cluster.ownership import (
+    Owner,
+    workload_named_by_label,
+    workloads_with_name_label,
+)
 from kschedx.model.cluster.placement import untolerated_taints
 from kschedx.model.cluster.readiness import is_dead, why_not_ready
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.cluster.webhooks import required_webhooks
-from kschedx.model.snapshot.kinds import OPERATED, WORKLOADS
+from kschedx.model.snapshot.kinds import OPERATOR_KINDS, WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.simulation import CannotStart
 from kschedx.replay.simulate.live_pod import LivePod
-from kschedx.replay.simulate.named_pods import may_own_named_pods, named_pods
+from kschedx.replay.simulate.named_pods import derive_operator_workloads, may_own_named_pods
 from kschedx.replay.simulate.pod_table import PodTable
 from kschedx.replay.simulate.snapshot_pods import SnapshotPods
 from kschedx.replay.simulate.store import ObjectStore
@@ -71,11 +75,11 @@ class InitialState(Record, dict=True):
     shared: dict[Hashable, Any] = field(default_factory=dict)
     """A cache of facts about unchanged pods, which the states from `updated_to` share."""
 
-    def has_on_node(self, live: LivePod) -> bool:
-        """Return whether the pod is from the snapshot (see `has`), and had a node there."""
-        return self.has(live) and bool(self.store.pods[live.key].node)
+    def has_pod_on_node(self, live: LivePod) -> bool:
+        """Return whether the pod is from the snapshot (see `has_pod`), and had a node there."""
+        return self.has_pod(live) and bool(self.store.pods[live.key].node)
 
-    def has(self, live: LivePod) -> bool:
+    def has_pod(self, live: LivePod) -> bool:
         """Return whether the pod is from the snapshot, and not a later one with the same name."""
         original = self.store.pods.get(live.key)
         return original is live or (original is not None and original.uid == live.uid)
@@ -87,18 +91,18 @@ class InitialState(Record, dict=True):
         return cache(lambda owner: len(store.active_pods_of(owner)))
 
     @cached_property
-    def admitted(self) -> dict[tuple[str, str], tuple[object, Pod]]:
+    def admitted_replicas(self) -> dict[tuple[str, str], tuple[object, Pod]]:
         """The cache of `SimulatedAdmission.admit_replica`, by namespace and controller name."""
         return {}
 
     @cached_property
-    def hopeless(self) -> dict[str, bool]:
+    def is_beyond_autoscaler(self) -> dict[str, bool]:
         """A cache by pod key: True if no node that an autoscaler could add would take the pod."""
         return {}
 
     @cached_property
     def start_delays(self) -> dict[Hashable, int]:
-        """The cache of `Starts.delay_of`."""
+        """The cache of `Starts.probe_delay_of`."""
         return {}
 
     @cached_property
@@ -140,7 +144,7 @@ class InitialState(Record, dict=True):
         return cause.of(name, reported_reason)
 
     @cached_property
-    def attached(self) -> Mapping[str, Attached]:
+    def attached(self) -> Mapping[str, VolumeAttachmentState]:
         """Where volumes are attached at the start of the simulation.
 
         Only volumes that are limited to one node at a time are included.
@@ -157,7 +161,9 @@ class InitialState(Record, dict=True):
         """The keys of the pods that each disruption budget covers, by namespace and budget key."""
         budgets = self.budgets
         snapshot = self.snapshot
-        return LazyDict(lambda name: budgets.covered(snapshot.in_namespace(Pod, name).values()))
+        return LazyDict(
+            lambda name: budgets.pods_by_budget(snapshot.in_namespace(Pod, name).values())
+        )
 
     @cached_property
     def webhooks(self) -> tuple[ServedWebhook, ...]:
@@ -199,10 +205,12 @@ class InitialState(Record, dict=True):
         # Without `taken_at`, second 0 is the newest timestamp of any pod. A newer pod moves it
         # forward, but the clock does not go back if a fix deletes the newest pod.
         timestamps = () if snapshot.taken_at else timestamps_of(new_pods.values())
-        starts_later = any((self.calendar.seconds(timestamp) or 0) > 0 for timestamp in timestamps)
+        starts_later = any(
+            (self.calendar.seconds_from_start(timestamp) or 0) > 0 for timestamp in timestamps
+        )
         if (
             dead_nodes != self.dead_nodes
-            or labelled_owners(before) != labelled_owners(snapshot)
+            or workloads_with_name_label(before) != workloads_with_name_label(snapshot)
             or before.taken_at != snapshot.taken_at
             or starts_later
         ):
@@ -236,7 +244,7 @@ class InitialState(Record, dict=True):
         store = self.store.copy()
         store.pods = table
         namespaces = {pod.namespace for pod in changed_pods}
-        for kind in (*WORKLOADS, *(operated.type for operated in OPERATED)):
+        for kind in (*WORKLOADS, *(operated.type for operated in OPERATOR_KINDS)):
             for key in before.changed_keys(kind, snapshot):
                 old = before.get(kind, key)
                 new = snapshot.get(kind, key)
@@ -247,8 +255,12 @@ class InitialState(Record, dict=True):
                 namespaces.add(new.namespace)
         # An operator's workload is derived from its pods, so derive it anew in these namespaces.
         for namespace in sorted(namespaces):
-            old_derived = named_pods(before, before.in_namespace(Pod, namespace).values())
-            new_derived = named_pods(snapshot, snapshot.in_namespace(Pod, namespace).values())
+            old_derived = derive_operator_workloads(
+                before, before.in_namespace(Pod, namespace).values()
+            )
+            new_derived = derive_operator_workloads(
+                snapshot, snapshot.in_namespace(Pod, namespace).values()
+            )
             if list(map(_ownership_fields, old_derived)) != list(
                 map(_ownership_fields, new_derived)
             ):
@@ -266,7 +278,7 @@ class InitialState(Record, dict=True):
         # Writing to `__dict__` fills a cached property.
         if are_unchanged(PodDisruptionBudget):
             new.__dict__["budgets"] = self.budgets
-            if not any(map(self.budgets.of, changed_pods)):
+            if not any(map(self.budgets.covering, changed_pods)):
                 new.__dict__["_covered_by_namespace"] = self._covered_by_namespace
         holders = (pod for pod in changed_pods if holds_volumes(pod))
         has_claims = any(claim_name(pod, volume) for pod in holders for volume in pod.spec.volumes)
@@ -285,18 +297,18 @@ def _ownership_fields(item: Object) -> object:
 def _build_store(table: PodTable, snapshot: Snapshot) -> ObjectStore:
     """Return a store with the pods in `table`, and the workloads that own them in `snapshot`."""
     store = ObjectStore(table)
-    labelled = labelled_owners(snapshot)
+    labelled = workloads_with_name_label(snapshot)
     for kind in WORKLOADS:
         for workload in snapshot.all(kind).values():
             # Leave out the parts of a larger workload, such as a LeaderWorkerSet's StatefulSets.
-            if not labelled or labelled_owner(workload, snapshot) is None:
+            if not labelled or workload_named_by_label(workload, snapshot) is None:
                 store.put_workload(workload)
     # The pods that an operator manages get a workload that is derived from them.
     owners = (
         owner for owner in table.owners() if owner in labelled or may_own_named_pods(owner.kind)
     )
     pods = [snapshot.all(Pod)[key] for owner in owners for key in table.keys_of(owner)]
-    for derived in named_pods(snapshot, pods):
+    for derived in derive_operator_workloads(snapshot, pods):
         store.put_workload(derived)
     return store
 

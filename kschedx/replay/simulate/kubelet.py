@@ -25,7 +25,7 @@ from kschedx.replay.simulate.actors import ActorFailure
 from kschedx.replay.simulate.controllers.persistent_volumes import provisioners_of
 from kschedx.replay.simulate.events import ARRIVES, ATTACHED, GONE, STARTED, STOPPED
 from kschedx.replay.simulate.live_pod import LivePod
-from kschedx.replay.simulate.stopped_actors import remaining_failure
+from kschedx.replay.simulate.stopped_actors import unresolved_actor_failure
 from kschedx.replay.simulate.unready_pods import Recovery
 from kschedx.replay.simulate.world import World
 
@@ -85,7 +85,7 @@ def _reject(world: World, live: LivePod, reason: str, sentence: str) -> None:
 def stays_unready(world: World, live: LivePod) -> bool:
     """Return whether a pod of the snapshot is assumed not to become Ready by itself."""
     unready = world.initial.unready
-    has_just_started = live.key in unready.young
+    has_just_started = live.key in unready.just_started
     may_recover = world.recovery is Recovery.FULL and has_just_started
     return live.key in unready.failing and not may_recover
 
@@ -96,7 +96,7 @@ def start(world: World, live: LivePod) -> None:
         return
     busy_volumes = world.attachments.attach(live.pod, world.snapshot)
     if not busy_volumes:
-        seconds = world.timing.start_seconds + world.starts.delay_of(live)
+        seconds = world.timing.start_seconds + world.starts.probe_delay_of(live)
         world.event_queue.add(world.now + seconds, STARTED, live.key, live.uid)
         return
     sentence = busy_volumes[0].sentence(live.pod.namespace)
@@ -160,7 +160,7 @@ def _failing_components(
     if needs_plugin and (failure := world.actors.network_failure(live.node)):
         yield NeedKind.NETWORK, failure, CannotStart.NEEDS_NETWORK.of(live.node, failure.message)
     for driver in provisioners_of(live.pod, world.snapshot):
-        if failure := remaining_failure(world, Need(NeedKind.VOLUME, driver), live.pod):
+        if failure := unresolved_actor_failure(world, Need(NeedKind.VOLUME, driver), live.pod):
             yield NeedKind.VOLUME, failure, CannotStart.NEEDS_VOLUME.of(failure.message)
 
 
@@ -192,7 +192,9 @@ def handle_event(world: World, code: str, key: str, uid: str) -> None:
     elif code == STARTED and live.active and not live.ready:
         # An object that was deleted while the pod started, such as a ConfigMap, may have been gone
         # before the kubelet read it.
-        if world.starts.has_changed(world.snapshot) and _record_if_blocked(world, live):
+        if world.starts.required_objects_changed(world.snapshot) and _record_if_blocked(
+            world, live
+        ):
             return
         world.make_ready(live)
         retry_starts(world, NeedKind.VOLUME)  # this pod may be the provisioner that others need

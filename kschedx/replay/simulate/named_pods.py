@@ -20,11 +20,11 @@ from kschedx.model.api.workloads.named_pods import NamedPods
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.accounting import Accounting
-from kschedx.model.cluster.operators import Operated, operator_of_pod, whole_resource
+from kschedx.model.cluster.operators import OperatorResource, operator_of_pod, whole_resource
 from kschedx.model.cluster.ownership import Owner, owner_of
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.ecosystem.operator_pods import POD_RULES
-from kschedx.model.ecosystem.pod_replacement import UNLISTED, PodReplacement, replacement_of
+from kschedx.model.ecosystem.pod_replacement import UNKNOWN_OPERATOR, PodReplacement, replacement_of
 from kschedx.model.ecosystem.pod_rules import PodRules
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -41,7 +41,9 @@ def may_own_named_pods(kind: str) -> bool:
     return kind not in _OTHER_OWNERS
 
 
-def named_pods(snapshot: Snapshot, pods: Iterable[Pod] | None = None) -> list[NamedPods]:
+def derive_operator_workloads(
+    snapshot: Snapshot, pods: Iterable[Pod] | None = None
+) -> list[NamedPods]:
     """Return one workload for each custom resource with named pods, in O(pods).
 
     Pass `pods` to look at fewer than all pods of the snapshot. It must include all pods whose owner
@@ -53,7 +55,9 @@ def named_pods(snapshot: Snapshot, pods: Iterable[Pod] | None = None) -> list[Na
     pods_by_resource = _group_by_custom_resource(pods, snapshot)
     for key in sorted(pods_by_resource):
         group, kind, name, _namespace = key
-        workload = _derive_workload(Operated(group, kind, name), pods_by_resource[key], snapshot)
+        workload = _derive_workload(
+            OperatorResource(group, kind, name), pods_by_resource[key], snapshot
+        )
         if workload is not None:
             workloads.append(workload)
     # Kinds of two API groups could share a name. Such workloads cannot be told apart.
@@ -88,7 +92,7 @@ def _group_by_custom_resource(
 
 def replacement_for(item: NamedPods) -> PodReplacement:
     """Return the rules by which the workload's operator replaces pods, or the assumed default."""
-    return replacement_of(item.group, item.resource_kind) or UNLISTED
+    return replacement_of(item.group, item.resource_kind) or UNKNOWN_OPERATOR
 
 
 def basis_of(item: NamedPods) -> Basis:
@@ -96,7 +100,7 @@ def basis_of(item: NamedPods) -> Basis:
     replacement = replacement_for(item)
     if replacement.is_compared or not item.deletes_pods:
         return Basis.COMPARED
-    return Basis.ASSUMED if replacement is UNLISTED else Basis.SOURCE
+    return Basis.ASSUMED if replacement is UNKNOWN_OPERATOR else Basis.SOURCE
 
 
 def has_bad_health(item: Workload, snapshot: Snapshot) -> bool:
@@ -108,7 +112,7 @@ def has_bad_health(item: Workload, snapshot: Snapshot) -> bool:
 
 
 def _derive_workload(
-    resource: Operated, pods: Sequence[Pod], snapshot: Snapshot
+    resource: OperatorResource, pods: Sequence[Pod], snapshot: Snapshot
 ) -> NamedPods | None:
     """Return the workload for the pods of one custom resource.
 
@@ -140,7 +144,7 @@ def _derive_workload(
     for stateful_set in sets_by_name.values():
         # A StatefulSet may still lack pods, or have some that it is about to remove.
         if 0 < stateful_set.replicas <= MAX_SET_SIZE and not stateful_set.first_ordinal:
-            workload = workload.with_set_size(stateful_set.name, stateful_set.replicas)
+            workload = workload.with_stateful_set_size(stateful_set.name, stateful_set.replicas)
     return workload
 
 

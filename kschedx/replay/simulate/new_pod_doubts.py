@@ -29,7 +29,7 @@ def missing_facts_of(world: World, workloads: Iterable[Owner]) -> dict[Owner, Mi
     return missing_facts
 
 
-def doubt_new_pods(world: World, workloads: Iterable[Owner | None]) -> None:
+def mark_uncertain_new_pods(world: World, workloads: Iterable[Owner | None]) -> None:
     """Mark workloads as not checked if their real pods may fare worse than simulated ones."""
     owners = list(filter(None, dict.fromkeys(workloads)))
     missing_facts = missing_facts_of(world, owners)
@@ -39,6 +39,6 @@ def doubt_new_pods(world: World, workloads: Iterable[Owner | None]) -> None:
         if why:
             world.not_checked[str(owner)] = why
     # A webhook may have to admit its own replacement while its last pod is already stopping.
-    for live, served in world.webhooks.doubted:
+    for live, served in world.webhooks.possibly_refused:
         why = Unknown.WEBHOOK_ADMITS_ITSELF.of(served.webhook.name)
         world.not_checked[str(world.store.workload_of(live) or live.key)] = why

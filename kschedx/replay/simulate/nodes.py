@@ -17,7 +17,7 @@ from typing import Final
 from kschedx.base.record import replace
 from kschedx.model.api.node import NO_SCHEDULE, UNSCHEDULABLE, Node, Taint
 from kschedx.model.cluster.daemon_pods import static_pods
-from kschedx.model.cluster.new_nodes import drivers_objects
+from kschedx.model.cluster.new_nodes import copy_driver_objects
 from kschedx.model.cluster.ownership import owner_of
 from kschedx.replay.engine.queue import NodeEvent
 from kschedx.replay.simulate import kubelet
@@ -92,7 +92,7 @@ def add_together(world: World, new: Sequence[tuple[Node, Node]]) -> None:
 def _register(world: World, node: Node, like: Node, taint: Taint) -> None:
     """Create a new node with a temporary `taint`, and start the static pods that `like` has."""
     world.new_nodes.add(node.name)
-    world.set_objects(drivers_objects(node.name, like.name, world.snapshot))
+    world.set_objects(copy_driver_objects(node.name, like.name, world.snapshot))
     write(world, _tainted(node, taint))
     model_node = world.initial.cluster.nodes.get(like.name)
     if model_node is None:

@@ -101,15 +101,15 @@ class Choices:
     most likely to make the scenario fail.
     """
 
-    fixed: tuple[int, ...] = ()
+    preset: tuple[int, ...] = ()
     """The preset answers for the first few choices that come up in the simulation.
 
     Each item is the index of the option to take in one choice.
     """
-    last: bool = False
+    takes_last_option: bool = False
     """Whether to take the last option, instead of the first, by default.
 
-    The default applies to every choice that has no preset answer in `fixed`.
+    The default applies to every choice that has no preset answer in `preset`.
     """
     sample: int = 0
     """If not 0, choices are pseudo-random, and this is the state of the generator.
@@ -122,7 +122,7 @@ class Choices:
     """The scheduler or a controller is late once in this many times; 0 if they never are."""
     made: list[int] = field(default_factory=list)
     """The index of the option that each choice has taken so far."""
-    options: list[int] = field(default_factory=list)
+    option_counts: list[int] = field(default_factory=list)
     """The number of options that each choice had."""
     races: dict[Race, int] = field(default_factory=dict)
     """The races that have come up, each with the position in `made` of its rule."""
@@ -133,16 +133,16 @@ class Choices:
     def choose(self, options: int) -> int:
         """Pick one of `options` possibilities, record the choice, and return its index."""
         position = len(self.made)
-        if position < len(self.fixed) and self.fixed[position] < options:
-            choice = self.fixed[position]
+        if position < len(self.preset) and self.preset[position] < options:
+            choice = self.preset[position]
         elif self.sample:
             # A Lehmer generator (MINSTD). The shift scales its 31 bits to the range of options.
             self.sample = self.sample * 48271 % (2**31 - 1)
             choice = self.sample * options >> 31
         else:
-            choice = options - 1 if self.last else 0
+            choice = options - 1 if self.takes_last_option else 0
         self.made.append(choice)
-        self.options.append(options)
+        self.option_counts.append(options)
         self.results.mark_choice()
         return choice
 
@@ -166,12 +166,12 @@ class Choices:
 
     def repeat(self) -> Choices:
         """Return new Choices that repeat this order of events in another simulation."""
-        return Choices(tuple(self.made), last=self.last)
+        return Choices(tuple(self.made), takes_last_option=self.takes_last_option)
 
     @property
     def least_favourable(self) -> bool:
         """Whether every choice took option 0, the one most likely to make the scenario fail."""
-        return not self.last and not any(self.made)
+        return not self.takes_last_option and not any(self.made)
 
     @property
     def sample_count(self) -> int:
@@ -187,11 +187,11 @@ class Choices:
     def with_other_winners(self) -> list[Choices]:
         """Return one order for each race that came up, in which the race always ends the other way.
 
-        Races whose rule was preset in `fixed` are left out.
+        Races whose rule was preset in `preset` are left out.
         """
         orders = []
         for position in self.races.values():
-            if position >= len(self.fixed):
+            if position >= len(self.preset):
                 other_rule = 1 if self.made[position] == 0 else 0
                 orders.append(self._branch_at(position, other_rule))
         return orders
@@ -214,15 +214,19 @@ class Choices:
 
     def _branches(self) -> Iterator[Choices]:
         """Yield an order for each option that was not taken, from the latest choice backwards."""
-        for position in reversed(range(len(self.fixed), len(self.made))):
-            for option in range(self.options[position]):
+        for position in reversed(range(len(self.preset), len(self.made))):
+            for option in range(self.option_counts[position]):
                 if option != self.made[position]:
                     yield self._branch_at(position, option)
 
     def _branch_at(self, position: int, option: int) -> Choices:
         """Return the order that repeats this one up to a choice, and takes `option` there."""
         fixed = (*self.made[:position], option)
-        return Choices(fixed, last=self.last, results=self.results.until_choice(position))
+        return Choices(
+            fixed,
+            takes_last_option=self.takes_last_option,
+            results=self.results.until_choice(position),
+        )
 
 
 class Run(Protocol):
@@ -253,7 +257,7 @@ class Exploration(Record, Generic[R]):
     """Every simulation of the search; empty if no search followed the first one."""
 
 
-def share_for(nodes: int) -> float:
+def work_share_for_cluster(nodes: int) -> float:
     """Return the factor for the computing budget of `explore` in a cluster of this many nodes.
 
     In a small cluster, the order of events decides more often, so even a long simulation gets all
@@ -277,9 +281,9 @@ def explore(
     simulation, and may return a lower value for `max_runs`.
     """
     is_out_of_work = extra_work_limit(share)
-    first = Choices(last=order == "best")
+    first = Choices(takes_last_option=order == "best")
     worst = best = simulate(first)
-    had_choices = bool(first.options)
+    had_choices = bool(first.option_counts)
     if order == "both" and had_choices and runs_after is not None:
         max_runs = min(max_runs, runs_after(worst))
     if order != "both" or not had_choices or max_runs == 1:
@@ -287,7 +291,7 @@ def explore(
 
     seen_orders = {tuple(first.made)}
     all_runs = [worst]
-    queue = deque([Choices(last=True), *first.alternatives()])
+    queue = deque([Choices(takes_last_option=True), *first.alternatives()])
     run_count = 1
     max_runs += first.sample_count
     while queue and worst.succeeds == best.succeeds:
@@ -295,7 +299,7 @@ def explore(
         if run_count >= max_runs or (is_out_of_work() and (run_count > 1 or worst.succeeds)):
             return Exploration(worst, best, run_count, complete=False, all_runs=tuple(all_runs))
         choices = queue.popleft()
-        prefix = choices.fixed
+        prefix = choices.preset
         if prefix and any(made[: len(prefix)] == prefix for made in seen_orders):
             continue
         run = simulate(choices)

@@ -3,7 +3,7 @@
 Such pods cause two problems. First, kschedx may be unable to tell whether one of them fits a node;
 this module calls it undecided. That makes the result unknown only if the pod could take room that
 the workloads under test need. Second, a Pending pod may preempt others even without the change.
-`Anyway` finds those preemptions, so that they are not blamed on the change.
+`UnrelatedPreemptions` finds those preemptions, so that they are not blamed on the change.
 """
 
 from collections import Counter
@@ -30,24 +30,25 @@ def is_unrelated_pending(world: World, live: LivePod) -> bool:
 
     It is related if it belongs to one of them, or shares a disruption budget with one.
     """
-    if not world.initial.has(live) or world.initial.store.pods[live.key].node:
+    if not world.initial.has_pod(live) or world.initial.store.pods[live.key].node:
         return False
     budgets = world.initial.budgets
-    covered = (pod for key in budgets.of(live.pod) for pod in world.initial.covered_pods(key))
+    covered = (pod for key in budgets.covering(live.pod) for pod in world.initial.covered_pods(key))
     return world.watched.isdisjoint(map(world.store.workload_of, (live, *covered)))
 
 
 def set_aside_undecided(world: World) -> None:
     """Move unrelated Pending pods from `World.not_checked` to `World.undecided`.
 
-    They then no longer make the result unknown, unless `doubt_if_they_matter` puts them back.
+    They then no longer make the result unknown, unless `mark_unknown_if_undecided_matter` puts them
+    back.
     """
     for key in list(world.not_checked):
         if (live := world.store.pods.get(key)) is not None and is_unrelated_pending(world, live):
             world.undecided[key] = world.not_checked.pop(key)
 
 
-def node_to_take(world: World, live: LivePod) -> str:
+def node_for_undecided_pod(world: World, live: LivePod) -> str:
     """Return the node that an undecided pod is assumed to get; "" if it stays Pending."""
     if not world.taken_by_undecided or not is_unrelated_pending(world, live):
         return ""
@@ -55,7 +56,7 @@ def node_to_take(world: World, live: LivePod) -> str:
     return min(world.taken_by_undecided.intersection(possible), default="")
 
 
-def doubt_if_they_matter(
+def mark_unknown_if_undecided_matter(
     world: World, result: Hashable, result_if_taken: Callable[[frozenset[str]], Hashable]
 ) -> None:
     """Make the `result` of a simulation unknown if an undecided pod could change it.
@@ -113,7 +114,7 @@ def _may_conflict(pod: PodView, other: PodView) -> bool:
     return bool(may_skew_spread or both_use_host_ports or has_claims or has_anti_affinity)
 
 
-class Anyway(Record):
+class UnrelatedPreemptions(Record):
     """The preemptions that happen even without the change, with all that follows from them."""
 
     pods: frozenset[tuple[str, str]]
@@ -141,13 +142,13 @@ class Anyway(Record):
                 unreplaced[event.pod.owner] -= 1
         return cls(frozenset(pods))
 
-    def has(self, live: LivePod) -> bool:
+    def involves(self, live: LivePod) -> bool:
         """Return whether the pod takes part in one of these preemptions, or replaces a victim."""
         return bool(self.pods) and _identity(live) in self.pods
 
     def leave_out(self, events: Sequence[SimulationEvent]) -> Sequence[SimulationEvent]:
         """Return the events of all other pods, for which the change is responsible."""
-        return [event for event in events if not self.has(event.pod)] if self.pods else events
+        return [event for event in events if not self.involves(event.pod)] if self.pods else events
 
 
 def _identity(live: LivePod) -> tuple[str, str]:

@@ -192,13 +192,13 @@ class Harm(Record):
         )
 
     @property
-    def figures(self) -> frozenset[object]:
+    def summary_key(self) -> frozenset[object]:
         """A key that is equal for harms that differ only in which of a workload's pods are hit."""
         losses = (replace(loss, pods=()) for loss in self.losses)
         return frozenset((*losses, replace(self, losses=())))
 
     @property
-    def of_controllers(self) -> tuple[int, int]:
+    def most_evicted_with_controller(self) -> tuple[int, int]:
         """The most evicted pods that have a controller, and the most of those that get no node."""
         owned = [loss for loss in self.losses if loss.workload.kind != BARE_POD]
         bare_count = sum(loss.fewest for loss in self.losses if loss.workload.kind == BARE_POD)
@@ -380,7 +380,7 @@ class Outcome(Record):
         return self.harm_range is not None and not self.harm_range.is_one_pod
 
     @property
-    def named_harm(self) -> Harm:
+    def harm_to_name(self) -> Harm:
         """The harm whose victims an answer names.
 
         If there is always a single victim, it is that of this outcome, and `evicted_instead` has
@@ -389,13 +389,13 @@ class Outcome(Record):
         return self.harm if self.has_range else Harm.across([self])
 
     @property
-    def named_returns(self) -> Harm:
+    def harm_for_returning_pods(self) -> Harm:
         """The harm from which an answer says how many victims get a node again.
 
-        It is `named_harm`, unless that number depends on the order of events. It then has the whole
-        range, even for a single victim.
+        It is `harm_to_name`, unless that number depends on the order of events. It then has the
+        whole range, even for a single victim.
         """
-        return self.harm if self.harm.fewest_pending < self.harm.most_pending else self.named_harm
+        return self.harm if self.harm.fewest_pending < self.harm.most_pending else self.harm_to_name
 
     @property
     def victim_nodes(self) -> list[str]:
@@ -403,8 +403,8 @@ class Outcome(Record):
 
     @property
     def also_at_risk(self) -> list[ObjectName]:
-        """The workloads that may lose pods besides those of `named_harm`."""
-        already_named = {loss.workload for loss in self.named_harm.losses}
+        """The workloads that may lose pods besides those of `harm_to_name`."""
+        already_named = {loss.workload for loss in self.harm_to_name.losses}
         return [name for name in self.evicted_instead if name not in already_named]
 
     def is_matched_by(self, other: Outcome | None) -> bool:
@@ -443,7 +443,7 @@ class Outcome(Record):
             effects=combine_across_orders([run.effects for run in runs]),
         )
         harm = Harm.across(runs)
-        harm_varies = harm.figures != worst.harm.figures
+        harm_varies = harm.summary_key != worst.harm.summary_key
         worst = replace(
             worst,
             lowest_ready=min(run.lowest_ready for run in runs),

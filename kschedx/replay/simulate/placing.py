@@ -36,7 +36,7 @@ def quick_attempt(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> A
     # A rule that looks at other nodes, such as topology spread, needs the whole cluster.
     if is_large and not scheduler.reads_beyond_node(pod, cluster):
         sample = list(islice(_allowed_nodes_with_room(pod, cluster), _SAMPLE_SIZE))
-        attempt = scheduler.place(pod, cluster.with_only(sample))
+        attempt = scheduler.place(pod, cluster.with_only_nodes(sample))
         has_tried_all = len(sample) < _SAMPLE_SIZE
         if attempt.winners or has_tried_all:
             return attempt
@@ -45,7 +45,7 @@ def quick_attempt(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> A
 
 def _allowed_nodes_with_room(pod: PodView, cluster: ClusterView) -> Iterator[NodeView]:
     """Return the nodes that the pod selects and tolerates, and that have room for its requests."""
-    names = cluster.in_order(TargetPools(pod.pod, cluster).open_nodes)
+    names = cluster.sort_node_names(TargetPools(pod.pod, cluster).open_nodes)
     return (node for node in map(cluster.nodes.__getitem__, names) if node.has_room_for(pod))
 
 
@@ -55,12 +55,14 @@ def find_fitting_node(pod: PodView, cluster: ClusterView, scheduler: Scheduler) 
     If many nodes of a large cluster fit, none is scored.
     """
     can_sample = len(cluster.nodes) >= _LARGE_CLUSTER_NODES
-    if can_sample and (node := find_ample_node(pod, cluster, scheduler, _SAMPLE_SIZE)):
+    if can_sample and (node := find_node_with_alternatives(pod, cluster, scheduler, _SAMPLE_SIZE)):
         return node
     return next(iter(quick_attempt(pod, cluster, scheduler).winners), "")
 
 
-def find_ample_node(pod: PodView, cluster: ClusterView, scheduler: Scheduler, others: int) -> str:
+def find_node_with_alternatives(
+    pod: PodView, cluster: ClusterView, scheduler: Scheduler, others: int
+) -> str:
     """Return a node that the pod fits, provided that it also fits at least `others` more nodes.
 
     No node is scored. Return "" if too few nodes fit, or if the scheduler cannot check single
@@ -118,12 +120,12 @@ def has_room_for_all(cluster: ClusterView, names: tuple[str, ...]) -> bool:
     nodes = [cluster.nodes[name] for name in names]
     needed = Counter[str]()
     for pod in cluster.waiting.values():
-        if any(may_use(pod, node) for node in nodes):
+        if any(may_take_node(pod, node) for node in nodes):
             needed.update(pod.requests)
     return all(need <= sum(node.free(name) for node in nodes) for name, need in needed.items())
 
 
-def may_use(pod: PodView, node: NodeView) -> bool:
+def may_take_node(pod: PodView, node: NodeView) -> bool:
     """Return whether a waiting pod could take the node, going by room, labels and taints alone.
 
     A pod that is being deleted, or has a nominated node already, takes none.

@@ -27,7 +27,7 @@ def room_on_empty_nodes(world: World, pod: PodView) -> int:
     return sum(node.max_copies_of(pod) for node in world.cluster.nodes.values())
 
 
-def room_if_too_small(world: World, workload: Owner) -> int | None:
+def capacity_if_too_small(world: World, workload: Owner) -> int | None:
     """Return how many of a workload's pods empty nodes would hold, if it wants more than that.
 
     Return None if they may all fit, or if all of the workload's pods were simulated.
@@ -47,7 +47,7 @@ def exceeds_any_cluster(world: World) -> bool:
     return any(count > MAX_PODS_IN_CLUSTER for count in world.unsimulated_pods.values())
 
 
-def has_endless_queue(world: World) -> bool:
+def has_huge_pending_workload(world: World) -> bool:
     """Return whether a Pending pod's controller wants more pods than any cluster holds.
 
     Its pods would fill any node that is added.

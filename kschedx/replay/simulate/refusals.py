@@ -19,22 +19,31 @@ from kschedx.model.api.release import Release
 from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.revision import Revision
-from kschedx.model.api.workloads.workload import CHANGED_FIELDS, RESTART_ANNOTATION, Workload
-from kschedx.model.cluster.events import Reported
+from kschedx.model.api.workloads.workload import (
+    CHANGED_FIELDS_ANNOTATION,
+    RESTART_ANNOTATION,
+    Workload,
+)
+from kschedx.model.cluster.events import ReportedMessage
 from kschedx.model.cluster.mutations.example import stored_workload
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
-from kschedx.model.cluster.named_objects import NAMED, names_in
+from kschedx.model.cluster.named_objects import KINDS_BY_REFUSAL_CODE, names_by_refusal_code
 from kschedx.model.cluster.ownership import Owner, template_of, templates_of
 from kschedx.model.cluster.pod_creation import CreationRefusal, creation_refusals, dry_run_refusal
 from kschedx.model.cluster.quotas import QuotaRefusal, replica_set_refusal
-from kschedx.model.cluster.replayed_refusals import is_replayed
-from kschedx.model.cluster.reported_refusals import RECORDED, WEBHOOK_FAILS, lasts, refusal_in
+from kschedx.model.cluster.replayed_refusals import replay_reproduces_refusal
+from kschedx.model.cluster.reported_refusals import (
+    CREATION_REFUSED,
+    WEBHOOK_FAILS,
+    refusal_in,
+    refusal_still_applies,
+)
 from kschedx.model.cluster.revisions import changes_since, revisions_of, template_changes
 from kschedx.model.cluster.workload import NO_REPLICA_SET, has_failure_on_record, workload_state
 from kschedx.model.cluster.workload_progress import has_unseen_change
 from kschedx.model.snapshot.admission.admit import Admission
-from kschedx.model.snapshot.admission.unread_fields import REAL_POD
-from kschedx.model.snapshot.events import short_workloads
+from kschedx.model.snapshot.admission.unread_fields import REAL_POD_ANNOTATION
+from kschedx.model.snapshot.events import workloads_lacking_pods
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.failing_webhooks import FailingWebhooks
@@ -45,7 +54,7 @@ class _ReportedRefusal(NamedTuple):
 
     workload: Workload
     """The workload as it was read from the cluster."""
-    report: Reported
+    report: ReportedMessage
     refusal: CreationRefusal
     older_reporters: frozenset[Owner]
     """The older ReplicaSets that report the refusal, if the newest does not; otherwise empty."""
@@ -64,7 +73,7 @@ class Refusals:
         self._report_for = cache(self._find_report)
         self._failing_webhooks = cache(self._find_failing_webhooks)
 
-    def of(
+    def for_workload(
         self, item: Object, admission: Admission, reporter: Owner | None = None
     ) -> Iterator[CreationRefusal]:
         """Yield the refusals of a workload's next pods, or of a bare pod.
@@ -73,9 +82,9 @@ class Refusals:
         """
         for template, _ in groupby(templates_of(item)):  # skips repetitions of a template
             pod = next_pod_of(item, admission, template)
-            yield from self.of_pod(pod, item, reporter or Owner.of(item), admission)
+            yield from self.for_pod(pod, item, reporter or Owner.of(item), admission)
 
-    def of_pod(
+    def for_pod(
         self, pod: Pod, source: Object, owner: Owner, admission: Admission
     ) -> Iterator[CreationRefusal]:
         """Yield the refusals of one new pod of the workload `owner`.
@@ -88,7 +97,9 @@ class Refusals:
         if dry_run and (dry_run.pod_refusal or dry_run.doubt):
             yield dry_run_refusal(dry_run.pod_refusal, dry_run.doubt)
         # If the real API server has just accepted the pod, an earlier report no longer holds.
-        passed_dry_run = REAL_POD in pod.metadata.annotations or (dry_run and dry_run.pod)
+        passed_dry_run = REAL_POD_ANNOTATION in pod.metadata.annotations or (
+            dry_run and dry_run.pod
+        )
         reported = None if passed_dry_run else self.reported(owner, source, admission.snapshot)
         if reported is not None and all(refusal.code != reported.code for refusal in replayed):
             yield reported
@@ -110,7 +121,11 @@ class Refusals:
         if not stored or self._template_differs(stored, source, is_revision=is_revision):
             return None
         admission_as_read = Admission(self._snapshot.as_read or self._snapshot, self._server)
-        return None if is_replayed(dry_run.pod_codes, stored, admission_as_read) else dry_run
+        return (
+            None
+            if replay_reproduces_refusal(dry_run.pod_codes, stored, admission_as_read)
+            else dry_run
+        )
 
     def reported(self, owner: Owner, source: Object, now: Snapshot) -> CreationRefusal | None:
         """Return the refusal that the workload's controller reports, for a pod made from `source`.
@@ -121,12 +136,12 @@ class Refusals:
         if (reported := self._report_for(owner)) is None:
             return None
         stored, report, refusal, older_reporters = reported
-        still_holds = lasts(report, owner.namespace, now)  # None if that is unknown
+        still_holds = refusal_still_applies(report, owner.namespace, now)  # None if that is unknown
         if still_holds is False:
             return None
-        if refusal.code in NAMED:
+        if refusal.code in KINDS_BY_REFUSAL_CODE:
             # A missing PriorityClass, RuntimeClass or ServiceAccount stops the pods that name it.
-            name = names_in(template_of(source).spec, source, now)[refusal.code]
+            name = names_by_refusal_code(template_of(source).spec, source, now)[refusal.code]
             if name is not None:
                 return refusal if name == refusal.name else None
         is_revision = isinstance(source, Revision) and Owner.of(source) != owner
@@ -148,7 +163,9 @@ class Refusals:
         template = template_of(source)
         if is_revision and isinstance(source, Revision):
             changes = changes_since(source, stored, self._snapshot)
-        elif has_unseen_change(stored) or CHANGED_FIELDS in template.metadata.annotations:
+        elif (
+            has_unseen_change(stored) or CHANGED_FIELDS_ANNOTATION in template.metadata.annotations
+        ):
             # Either the controller's status is about an earlier spec, or a field has changed that
             # kschedx does not keep, such as `env`.
             return True
@@ -183,9 +200,9 @@ class Refusals:
             )
             # RECORDED is the code of a report of no known kind, which any replayed one may explain.
             is_explained = refusal.code in replayed_codes or (
-                bool(replayed_codes) and refusal.code == RECORDED
+                bool(replayed_codes) and refusal.code == CREATION_REFUSED
             )
-            older = self._older_reporters(stored) if cause.code == RECORDED else frozenset()
+            older = self._older_reporters(stored) if cause.code == CREATION_REFUSED else frozenset()
             if is_explained or is_replica_set_quota:
                 return None
             return _ReportedRefusal(stored, cause.report, refusal, older)
@@ -228,7 +245,7 @@ class Refusals:
         snapshot = self._snapshot
         # A Deployment repeats the report of its ReplicaSet, so it is needed only without those.
         deployments = () if snapshot.all(ReplicaSet) else snapshot.all(Deployment).values()
-        owners = sorted(map(Owner.of, (*short_workloads(snapshot), *deployments)))
+        owners = sorted(map(Owner.of, (*workloads_lacking_pods(snapshot), *deployments)))
         reports = filter(None, map(self._report_for, owners))
         failed_calls = (
             (reported.workload, reported.refusal)

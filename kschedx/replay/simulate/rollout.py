@@ -40,8 +40,12 @@ from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.events import SimulationEvent
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.orders import Choices
-from kschedx.replay.simulate.other_pods import Anyway, doubt_if_they_matter, set_aside_undecided
-from kschedx.replay.simulate.pod_limit import room_if_too_small
+from kschedx.replay.simulate.other_pods import (
+    UnrelatedPreemptions,
+    mark_unknown_if_undecided_matter,
+    set_aside_undecided,
+)
+from kschedx.replay.simulate.pod_limit import capacity_if_too_small
 from kschedx.replay.simulate.run import Result, run
 from kschedx.replay.simulate.scenario import Scenario
 from kschedx.replay.simulate.simulation import Simulation
@@ -112,7 +116,9 @@ class Rollout(Scenario):
         """
         result = self._run(choices)
         # Only a `_NextVersion` step returns a bool, so this is the result of the last such step.
-        resized = next((end for end in reversed(result.ends) if isinstance(end, bool)), False)
+        resized = next(
+            (end for end in reversed(result.step_results) if isinstance(end, bool)), False
+        )
         simulated = SimulatedRollout(self, result, resized)
         if result.world.autoscaling is not None and not simulated.complete:
             mark_unknown_scale_ups(result.world, simulated.pods)
@@ -245,9 +251,9 @@ class SimulatedRollout(Record, dict=True):
         return controller_of(self.world, self.owner)
 
     @property
-    def anyway(self) -> Anyway:
+    def unrelated_preemptions(self) -> UnrelatedPreemptions:
         """The preemptions that would also happen without the rollout."""
-        return self.result.anyway
+        return self.result.unrelated_preemptions
 
     @cached_property
     def own_events(self) -> Sequence[SimulationEvent]:
@@ -256,10 +262,10 @@ class SimulatedRollout(Record, dict=True):
         return [
             event
             for event in self.events[events_before_change:]
-            if event.workload == self.owner or not self.anyway.has(event.pod)
+            if event.workload == self.owner or not self.unrelated_preemptions.involves(event.pod)
         ]
 
-    def doubt_undecided_pods(self) -> None:
+    def check_undecided_pods(self) -> None:
         """Mark the rollout as not checked if another Pending pod could change its result.
 
         This concerns the pods of other workloads for which it is unknown whether they fit a node.
@@ -269,7 +275,7 @@ class SimulatedRollout(Record, dict=True):
             rollout = replace(self.rollout, taken_by_undecided=nodes)
             return rollout.simulate(self.choices.repeat()).succeeds
 
-        doubt_if_they_matter(self.world, self.succeeds, succeeds)
+        mark_unknown_if_undecided_matter(self.world, self.succeeds, succeeds)
 
     @cached_property
     def pods(self) -> tuple[LivePod, ...]:
@@ -291,14 +297,14 @@ class SimulatedRollout(Record, dict=True):
         return tuple(active if updated == self.wanted else pods)
 
     @cached_property
-    def new(self) -> tuple[LivePod, ...]:
+    def new_pods(self) -> tuple[LivePod, ...]:
         """Those of `pods` that have the new revision."""
         return tuple(self.controller.updated_pods(self.pods))
 
     @cached_property
-    def old(self) -> tuple[LivePod, ...]:
+    def old_pods(self) -> tuple[LivePod, ...]:
         """Those of `pods` that have an older revision."""
-        new_keys = {live.key for live in self.new}
+        new_keys = {live.key for live in self.new_pods}
         return tuple(live for live in self.pods if live.key not in new_keys)
 
     def _is_available(self, live: LivePod) -> bool:
@@ -336,7 +342,7 @@ class SimulatedRollout(Record, dict=True):
     @cached_property
     def updated(self) -> int:
         """The number of pods that have the new revision, are available, and are not terminating."""
-        return sum(live.active and self._is_available(live) for live in self.new)
+        return sum(live.active and self._is_available(live) for live in self.new_pods)
 
     @property
     def unsimulated_pods(self) -> int:
@@ -348,13 +354,13 @@ class SimulatedRollout(Record, dict=True):
         return 0 if has_pending_pod else self.world.count_unsimulated_pods(self.owner)
 
     @cached_property
-    def too_little_room(self) -> int | None:
+    def capacity_if_too_small(self) -> int | None:
         """How many of the workload's pods empty nodes would hold, if it wants more than that.
 
         It is None unless the workload has `unsimulated_pods`, because otherwise the simulation then
         shows whether the pods fit.
         """
-        return room_if_too_small(self.world, self.owner) if self.unsimulated_pods else None
+        return capacity_if_too_small(self.world, self.owner) if self.unsimulated_pods else None
 
     @property
     def complete(self) -> bool:
@@ -376,7 +382,7 @@ class SimulatedRollout(Record, dict=True):
         if self.lasting_wait is not None:
             return self.lasting_wait.cause
         healthy = not self.not_ready and len(self.pods) == self.wanted
-        return self.controller.held_by(self.old, healthy=healthy)
+        return self.controller.why_update_is_held(self.old_pods, healthy=healthy)
 
     @property
     def lasting_wait(self) -> OutsideWait | None:
@@ -407,7 +413,7 @@ class SimulatedRollout(Record, dict=True):
         pessimistic = replace(rollout, recovery=Recovery.NONE).simulate(self.choices.repeat())
         return self if pessimistic.succeeds else pessimistic
 
-    def doubt_taint_evictions(self) -> None:
+    def check_taint_evictions(self) -> None:
         """Mark the rollout as not checked if its result depends on when taints evict pods."""
         evicted = self.world.initial.evicted_by_taints
         if not evicted or self.world.not_checked:
@@ -418,13 +424,13 @@ class SimulatedRollout(Record, dict=True):
             self.world.not_checked[str(self.owner)] = Unknown.TAINT_EVICTS.of(nodes)
 
     @property
-    def doubted_pods(self) -> list[LivePod]:
+    def pods_assumed_not_to_recover(self) -> list[LivePod]:
         """The workload's pods that are not Ready now, if this simulation assumes no recovery.
 
         After `without_recovery`, they are all that stops the rollout. Otherwise the list is empty.
         """
         assumes_no_recovery = self.rollout.recovery is Recovery.NONE
-        return self.world.initial.unready.of(self.owner) if assumes_no_recovery else []
+        return self.world.initial.unready.failing_pods_of(self.owner) if assumes_no_recovery else []
 
     @property
     def refusals(self) -> Iterator[CreationRefusal]:
@@ -449,7 +455,7 @@ class SimulatedRollout(Record, dict=True):
             return ()
         return self.world.attachments.attached_elsewhere(live.pod, self.world.snapshot)
 
-    def unstopped_obstacles(self) -> list[LivePod]:
+    def blocking_stuck_pods(self) -> list[LivePod]:
         """Return the pods that never stop, as on a dead node, and so block the rollout.
 
         They are the workload's own pods, or hold the quota, volume or room that it waits for.

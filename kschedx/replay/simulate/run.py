@@ -27,7 +27,7 @@ from kschedx.replay.simulate.events import SimulationEvent
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.orders import Choices
-from kschedx.replay.simulate.other_pods import Anyway
+from kschedx.replay.simulate.other_pods import UnrelatedPreemptions
 from kschedx.replay.simulate.simulation import Simulation
 from kschedx.replay.simulate.world import World
 
@@ -37,7 +37,7 @@ class Result(Record, dict=True):
 
     change: Change
     simulation: Simulation
-    ends: tuple[object, ...] = ()
+    step_results: tuple[object, ...] = ()
     """What the `perform` method of each step has returned, in the order of the steps."""
     work: int = 0
     """The computing effort of the steps, in the units of `base/work.py`."""
@@ -47,19 +47,21 @@ class Result(Record, dict=True):
         return self.simulation.world
 
     @cached_property
-    def anyway(self) -> Anyway:
+    def unrelated_preemptions(self) -> UnrelatedPreemptions:
         """The preemptions that would also happen without the change."""
-        return Anyway.of(self.world)
+        return UnrelatedPreemptions.of(self.world)
 
     @cached_property
     def own_events(self) -> Sequence[SimulationEvent]:
         """The events that would not happen without the change."""
-        return self.anyway.leave_out(self.world.events)
+        return self.unrelated_preemptions.leave_out(self.world.events)
 
     @cached_property
     def reader(self) -> EffectReader:
         """The object that computes the `effects` from the simulation's events."""
-        return EffectReader(self.world, self.world.initial, self.world.subjects, self.anyway)
+        return EffectReader(
+            self.world, self.world.initial, self.world.subjects, self.unrelated_preemptions
+        )
 
     def reader_since(self, before: InitialState) -> EffectReader:
         """Return a `reader` that compares the end with `before` instead of with the start.
@@ -88,7 +90,7 @@ class Result(Record, dict=True):
         work_before = work_done()
         ends = [step.perform(self.simulation) for step in steps]
         total_work = self.work + work_done() - work_before
-        return Result(self.change, self.simulation, (*self.ends, *ends), total_work)
+        return Result(self.change, self.simulation, (*self.step_results, *ends), total_work)
 
 
 def run(

@@ -10,7 +10,7 @@ from collections.abc import Callable, Sequence
 from typing import Final
 
 from kschedx.base.record import Record
-from kschedx.base.work import MAX_EXTRA_WORK, spare_limit
+from kschedx.base.work import MAX_EXTRA_WORK, extra_work_limit_in_allowance
 from kschedx.replay.simulate import chance
 from kschedx.replay.simulate.effect import Effect, combine_across_orders
 from kschedx.replay.simulate.events import Disruption
@@ -30,7 +30,7 @@ _SHARE_IF_LARGE: Final = 0.5
 Effects = tuple[Effect, ...]
 
 
-class Sampled(Record):
+class SampledEffects(Record):
     """The effects of a change, as ranges over all simulated orders of events."""
 
     effects: Effects
@@ -51,7 +51,7 @@ def may_vary(effects: Effects) -> bool:
 
 def sample_effects(
     known: Sequence[Effects], simulate: Callable[[Choices], Effects | None], first: Result
-) -> Sampled:
+) -> SampledEffects:
     """Simulate further orders of events, until they show nothing new or the budget is used up.
 
     `known` are the effects in the orders that were simulated already, the least favourable first.
@@ -59,24 +59,24 @@ def sample_effects(
     differently. `first` is a finished simulation, which shows how much effort one order takes.
     """
     orders = list(known)
-    has_many_nodes = len(first.world.initial.cluster.nodes) > chance.MAX_NODES
+    has_many_nodes = len(first.world.initial.cluster.nodes) > chance.MAX_NODES_FOR_SAMPLING
     has_reached_pod_limit = any(first.world.unsimulated_pods.values())
     is_large = has_many_nodes or has_reached_pod_limit
     effects = combine_across_orders(orders)
     if not may_vary(effects):
-        return Sampled(effects)
+        return SampledEffects(effects)
     if is_large and first.work > _SHARE_IF_LARGE * MAX_EXTRA_WORK:
         # A single further order would exceed the budget.
-        return Sampled(effects, is_one_of_many=len(orders) == 1)
+        return SampledEffects(effects, is_one_of_many=len(orders) == 1)
 
-    is_out_of_work = spare_limit(_SHARE_IF_LARGE if is_large else _SHARE_OF_WORK)
+    is_out_of_work = extra_work_limit_in_allowance(_SHARE_IF_LARGE if is_large else _SHARE_OF_WORK)
     max_samples = _MAX_ORDERS_IF_LARGE - len(known) if is_large else _MAX_SAMPLES
     samples_at_last_change = 0
     for number in range(max_samples):
         if is_out_of_work() or number - samples_at_last_change >= _SAMPLES_WITHOUT_CHANGE:
             break
-        # `order_by_chance` also varies the timing of pods, and the order of equal victims.
-        choices = Choices(sample=seed_of(number)) if is_large else chance.order_by_chance(number)
+        # `random_order` also varies the timing of pods, and the order of equal victims.
+        choices = Choices(sample=seed_of(number)) if is_large else chance.random_order(number)
         sample = simulate(choices)
         if sample is None:
             continue
@@ -85,7 +85,7 @@ def sample_effects(
         effects = combine_across_orders(orders)
         if _serious_numbers(effects) != _serious_numbers(previous_effects):
             samples_at_last_change = number + 1
-    return Sampled(effects, is_one_of_many=len(orders) == 1)
+    return SampledEffects(effects, is_one_of_many=len(orders) == 1)
 
 
 def _serious_numbers(effects: Effects) -> set[object]:

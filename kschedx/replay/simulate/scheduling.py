@@ -43,8 +43,8 @@ def run(world: World) -> bool:
     Return whether there was any such pod.
     """
     tried = False
-    # `busy_for` is a controller that gets to create its pod before the scheduler continues.
-    while world.busy_for is None and not (world.stopped_because or world.is_cut_off()):
+    # `scheduler_waits_for` is a controller that may create its pod before the scheduler continues.
+    while world.scheduler_waits_for is None and not (world.stopped_because or world.is_cut_off()):
         # For speed, pods that would only fail again are failed without a full attempt.
         world.queue.fail_while(partial(_plugins_if_skippable, world, {}), world.now)
         entries = world.queue.pop(world.now)
@@ -124,7 +124,7 @@ def _choose_among_equals(world: World, entry: QueuedPod) -> QueuedPod:
     # The order matters only between different controllers, one of which is under test.
     if first is None or second is None or first.owner == second.owner:
         return entry
-    if world.keeps_first_order and world.initial.has(first) and world.initial.has(second):
+    if world.keeps_first_order and world.initial.has_pod(first) and world.initial.has_pod(second):
         return entry
     if world.watched.isdisjoint(map(world.store.workload_of, (first, second))):
         return entry
@@ -203,7 +203,7 @@ def _apply_decision(world: World, decision: Decision, entry: QueuedPod, live: Li
     if decision.unknown_reason:
         world.not_checked[live.key] = decision.unknown_reason
         # It is unknown whether the pod fits. This simulation may be testing the case that it does.
-        if node := other_pods.node_to_take(world, live):
+        if node := other_pods.node_for_undecided_pod(world, live):
             bind(world, live, node)
             return
     has_preempted_before = bool(world.evictions)
@@ -245,7 +245,7 @@ def _pick_node(world: World, live: LivePod, winners: tuple[str, ...]) -> str:
         # the most recently freed node, and then the nodes that were added for those workloads.
         freed = [event.node for event in world.events if event.code == "stopped"]
         rank = {node: index for index, node in enumerate(freed)}
-        for node, (_, served_workloads) in world.ordered_for.items():
+        for node, (_, served_workloads) in world.autoscaler_orders.items():
             if served_workloads & world.watched:
                 rank[node] = 0
         options.sort(key=lambda node: -rank.get(node, -1))
@@ -267,7 +267,7 @@ def _apply_preemption(world: World, live: LivePod, preemption: Preemption | None
     victim_keys = tuple(victim.key for victim in candidate.victims)
     # A victim that terminates already loses nothing, and one that is starting serves no budget.
     stopped = [pod for pod in map(world.store.pods.get, victim_keys) if pod and not pod.terminating]
-    serving = (pod for pod in stopped if pod.ready or world.initial.has_on_node(pod))
+    serving = (pod for pod in stopped if pod.ready or world.initial.has_pod_on_node(pod))
     budgets = sorted({key for pod in serving for key in candidate.violated.get(pod.key, ())})
     equally_good = (preemption.candidates[name] for name in preemption.nominated)
     possible_victims = {

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Final
 
 from kschedx.base.record import replace
 from kschedx.base.work import Units, charge_work
-from kschedx.model.api.feature_gates import RESIZE_PREEMPTION
+from kschedx.model.api.feature_gates import RESIZE_PREEMPTION_GATE
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.accounting import resize_may_evict
 from kschedx.model.cluster.clock import Seconds
@@ -168,15 +168,15 @@ class Simulation:
         timing = self.world.timing
         if live.terminating:
             calendar = world.initial.calendar
-            deadline = calendar.seconds(live.pod.metadata.deletion_timestamp)
+            deadline = calendar.seconds_from_start(live.pod.metadata.deletion_timestamp)
             # Only a snapshot that records when it was taken can show that a pod is overdue.
             is_overdue = deadline is not None and calendar.known and deadline < -_OVERDUE_SECONDS
-            if live.pod.holding_finalizers or is_overdue:
+            if live.pod.blocking_finalizers or is_overdue:
                 world.store.pods.put(replace(live, stuck=True))
             elif live.terminal:
                 world.event_queue.add(timing.gone_seconds, GONE, live.key, live.uid)
             else:
-                world.event_queue.add(timing.stop(live.pod), STOPPED, live.key, live.uid)
+                world.event_queue.add(timing.seconds_to_stop(live.pod), STOPPED, live.key, live.uid)
         elif live.active and not kubelet.stays_unready(world, live):
             kubelet.start(world, live)
 
@@ -281,7 +281,7 @@ class Simulation:
             return False
         workload = world.store.workloads.get(first_pod.owner) if first_pod.owner else None
         is_numbered = workload is not None and workload.has_ordinals
-        return is_numbered and world.happens(Race.HIGHEST_FIRST, first_pod.owner)
+        return is_numbered and world.race_happens(Race.HIGHEST_FIRST, first_pod.owner)
 
     def _sessions_in_use(self) -> Iterable[Sessions]:
         """Return the sessions of each batch scheduler for which a pod has waited."""
@@ -321,10 +321,10 @@ class Simulation:
             subject()  # the subject of these events is a function
         else:
             kubelet.handle_event(world, code, subject, uid)
-        if code == GONE and world.busy_for is not None:
+        if code == GONE and world.scheduler_waits_for is not None:
             # The scheduler has paused so that this controller can replace its pod first.
             reconcile(world)
-            world.busy_for = None
+            world.scheduler_waits_for = None
 
 
 def _doubt_resizes(world: World) -> None:
@@ -333,7 +333,7 @@ def _doubt_resizes(world: World) -> None:
     kube-scheduler evicts pods for such resizes from 1.38 on, which is not simulated.
     The scheduler tries again when a pod leaves the node. Only pods of lower priority are victims.
     """
-    if not world.server.enabled(RESIZE_PREEMPTION):
+    if not world.server.enabled(RESIZE_PREEMPTION_GATE):
         return
     nodes_that_lost_pods = {event.node for event in world.events if event.code == "gone"}
     for node in filter(None, map(world.cluster.nodes.get, sorted(nodes_that_lost_pods))):

@@ -17,9 +17,9 @@ from kschedx.model.cluster.clock import Calendar, Seconds
 from kschedx.model.cluster.ownership import (
     Owner,
     keys_by_controller,
-    labelled_owner,
-    labelled_owners,
     owner_of,
+    workload_named_by_label,
+    workloads_with_name_label,
 )
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.readiness import ready_since
@@ -44,8 +44,8 @@ class SnapshotPods:
         self._cluster = cluster
         self._dead_nodes = dead_nodes
         # Cached, because the pods of a workload are often created in the same second.
-        self._to_seconds = cache(calendar.seconds)
-        self._has_labelled_owners = bool(labelled_owners(cluster.snapshot))
+        self._to_seconds = cache(calendar.seconds_from_start)
+        self._has_labelled_owners = bool(workloads_with_name_label(cluster.snapshot))
         self._views_by_node = LazyDict(self._pod_views_on_node)
         self.objects = cluster.snapshot.all(Pod)
         """The `Pod` objects, by key."""
@@ -87,7 +87,7 @@ class SnapshotPods:
         A few kinds of workloads, such as LeaderWorkerSet, mark their pods with such a label.
         """
         if self._has_labelled_owners:
-            workload = labelled_owner(pod, self._cluster.snapshot)
+            workload = workload_named_by_label(pod, self._cluster.snapshot)
             if workload is not None:
                 return Owner.of(workload)
         return owner_of(pod.metadata)

@@ -14,18 +14,18 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.pod_starts import PodStart
-from kschedx.model.cluster.required_objects import lost_account
+from kschedx.model.cluster.required_objects import deleted_account_obstacles
 from kschedx.model.cluster.start_obstacles import OS_LABEL, StartObstacle
-from kschedx.model.snapshot.admission.requirements import REQUIRES
-from kschedx.model.snapshot.admission.start_settings import START, start_settings_of
-from kschedx.model.snapshot.admission.unread_fields import IS_DRAFT
+from kschedx.model.snapshot.admission.requirements import REQUIRES_ANNOTATION
+from kschedx.model.snapshot.admission.start_settings import START_ANNOTATION, start_settings_of
+from kschedx.model.snapshot.admission.unread_fields import DRAFT_ANNOTATION
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.store import ObjectStore
 
 
-class Starts:
+class StartChecks:
     """The start obstacles and probe delays of the new pods in one simulation.
 
     The results are cached, because all pods of one template have the same ones.
@@ -43,11 +43,13 @@ class Starts:
         self.doubts: dict[Owner, StartObstacle] = {}
         """Why the pods of a workload, which start in the simulation, may not start for real."""
 
-    def delay_of(self, live: LivePod) -> int:
+    def probe_delay_of(self, live: LivePod) -> int:
         """Return the longest initialDelaySeconds of the pod's startup and readiness probes."""
         source = self._source_of_settings(live)
         delays = self._initial.start_delays
-        key = source.metadata.annotations.get(START) or _workload_or_pod(live, self._store)
+        key = source.metadata.annotations.get(START_ANNOTATION) or _workload_or_pod(
+            live, self._store
+        )
         if key not in delays:
             settings = start_settings_of(source, self._initial.snapshot)
             delays[key] = settings.delay_seconds if settings else 0
@@ -65,7 +67,9 @@ class Starts:
         is_workload_unchanged = source is original and self._store.workloads.get(owner) is original
         # The pods of an unchanged workload are assumed to start, unless the objects that they
         # refer to have changed, or the keys of those objects were read (--read-keys).
-        if is_workload_unchanged and not (cluster.read_keys or self.has_changed(cluster)):
+        if is_workload_unchanged and not (
+            cluster.read_keys or self.required_objects_changed(cluster)
+        ):
             return None
 
         operating_systems = frozenset(filter(None, [node.labels.get(OS_LABEL)]))
@@ -75,15 +79,15 @@ class Starts:
         template_key = (
             live.owner or owner,
             live.revision,
-            annotations.get(START),
-            annotations.get(REQUIRES),
+            annotations.get(START_ANNOTATION),
+            annotations.get(REQUIRES_ANNOTATION),
             operating_systems,
             *images,
         )
         for obstacle in self._cached_obstacles(template_key, check):
             # A CI pipeline may still fill in the image and the references of a draft. Such a
             # placeholder is only a doubt, so that it does not hide what goes wrong afterwards.
-            is_placeholder = annotations.get(IS_DRAFT) and obstacle.may_be_filled_in
+            is_placeholder = annotations.get(DRAFT_ANNOTATION) and obstacle.may_be_filled_in
             if obstacle.is_certain and not is_placeholder:
                 return obstacle
             self.doubts.setdefault(owner, obstacle)
@@ -97,14 +101,14 @@ class Starts:
             checked_cluster, obstacles = self._obstacle_cache[template_key]
             if not _required_objects_may_differ(checked_cluster, cluster):
                 return obstacles
-        account_obstacles = lost_account(
+        account_obstacles = deleted_account_obstacles(
             check.source, self._initial.snapshot, cluster, self.created_accounts
         )
         obstacles = [*account_obstacles, *check.obstacles()]
         self._obstacle_cache[template_key] = (cluster, obstacles)
         return obstacles
 
-    def has_changed(self, cluster: Snapshot) -> bool:
+    def required_objects_changed(self, cluster: Snapshot) -> bool:
         """Return whether the simulated change has written objects that pods may need to start."""
         if cluster.rewritten:
             return True
@@ -124,7 +128,7 @@ class Starts:
         annotations. For other pods, the source is the workload as it was before the change.
         """
         annotations = live.pod.metadata.annotations
-        if START in annotations or REQUIRES in annotations:
+        if START_ANNOTATION in annotations or REQUIRES_ANNOTATION in annotations:
             return live.pod
         original = self._initial.store.workloads.get(_workload_or_pod(live, self._store))
         return original or self._store.source_of(live)

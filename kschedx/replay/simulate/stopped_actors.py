@@ -63,10 +63,10 @@ def autoscaler_failure(world: World, name: str, pod: Pod) -> ActorFailure | None
     need = Need(NeedKind.NODE, name)
     if state := _why_stopped(world, need):
         return ActorFailure(f"{name} {state}", state)
-    return remaining_failure(world, need, pod)
+    return unresolved_actor_failure(world, need, pod)
 
 
-def remaining_failure(world: World, need: Need, pod: Pod) -> ActorFailure | None:
+def unresolved_actor_failure(world: World, need: Need, pod: Pod) -> ActorFailure | None:
     """Return how the actor that should provide `need` fails in the real cluster; None if it works.
 
     An actor that fails only because its own pod has no node works as soon as the simulation has

@@ -171,7 +171,7 @@ class ObjectStore:
             return sorted(self.replica_sets_of(owner))
         return [owner]
 
-    def user_of(self, claim: PersistentVolumeClaim) -> str | None:
+    def pod_using_claim(self, claim: PersistentVolumeClaim) -> str | None:
         """Return the key of a pod that still uses the PersistentVolumeClaim, if there is one.
 
         Pods that have ended do not count. While a pod uses the claim, the pvc-protection finalizer

@@ -39,7 +39,7 @@ def possible_nodes(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> 
             yield from group.causes
 
 
-def passing_unchecked_rules(plane: ControlPlane) -> ControlPlane:
+def with_lenient_scheduler(plane: ControlPlane) -> ControlPlane:
     """Return a control plane whose scheduler takes each rule that it cannot check as met."""
     lenient_plane = plane.with_separate_caches()
     lenient_plane.decisions = _LenientDecisions(lenient_plane.decisions)

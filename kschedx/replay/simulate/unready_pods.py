@@ -10,7 +10,7 @@ import enum
 from collections.abc import Callable, Iterable, Mapping
 
 from kschedx.model.api.pod import PodSpec
-from kschedx.model.cluster.attachments import Attached, attached_elsewhere
+from kschedx.model.cluster.attachments import VolumeAttachmentState, attached_elsewhere
 from kschedx.model.cluster.needs import RETRY_SECONDS
 from kschedx.model.cluster.ownership import Owner, is_one_per_node
 from kschedx.model.cluster.readiness import why_not_ready
@@ -47,7 +47,7 @@ class UnreadyPods:
         pods: Iterable[LivePod],
         store: ObjectStore,
         cluster: ClusterView,
-        attached: Callable[[], Mapping[str, Attached]],
+        attached: Callable[[], Mapping[str, VolumeAttachmentState]],
     ) -> None:
         """Classify `pods`, which have a node and are not Ready or are being deleted.
 
@@ -57,8 +57,8 @@ class UnreadyPods:
         self._cluster = cluster
         self._attached = attached
         self.failing: dict[str, LivePod] = {}
-        """By key, the pods that show an error, have long been not Ready, or are in `young`."""
-        self.young: set[str] = set()
+        """By key, the pods that show an error, have long been unready, or are in `just_started`."""
+        self.just_started: set[str] = set()
         """The keys of the pods that have just started, and whose revision has no Ready pod yet."""
         self._pods_with_image_errors: set[str] = set()
         for live in pods:
@@ -71,18 +71,20 @@ class UnreadyPods:
         for live in at_fault:
             self._by_workload.setdefault(store.workload_of(live), []).append(live)
         self._failing_revisions = {(live.owner, live.revision) for live in at_fault}
-        self.broken = {
+        self.broken_revisions = {
             (owner, label)
             for owner, label in self._failing_revisions
             if owner and not self._has_ready_pod((owner, label))
         }
         """The revisions that have a failing pod, and no Ready one."""
-        not_young = (live for live in at_fault if live.key not in self.young)
-        self._long_broken = self.broken & {(live.owner, live.revision) for live in not_young}
-        """The revisions in `broken` that have a failing pod which has not only just started."""
+        not_young = (live for live in at_fault if live.key not in self.just_started)
+        self._long_broken = self.broken_revisions & {
+            (live.owner, live.revision) for live in not_young
+        }
+        """Those of `broken_revisions` that have a failing pod which has not only just started."""
 
     def _classify(self, live: LivePod) -> None:
-        """Add the pod to `failing`, and perhaps to `young`, unless it is starting normally."""
+        """Add the pod to `failing`, and perhaps `just_started`, unless it is starting normally."""
         cluster = self._cluster
         status = live.pod.status
         progress = StartProgress.of(live.pod, cluster.snapshot, cluster.calendar)
@@ -91,7 +93,7 @@ class UnreadyPods:
         )
         # The pod's time on its node may be unknown, or only a lower bound.
         may_be_new = (progress.seconds or 0) < RETRY_SECONDS
-        is_surely_new = may_be_new and progress.exact and progress.seconds is not None
+        is_surely_new = may_be_new and progress.is_time_exact and progress.seconds is not None
         if progress.error is not None and progress.error.reason in IMAGE_ERRORS:
             self._pods_with_image_errors.add(live.key)
 
@@ -99,7 +101,7 @@ class UnreadyPods:
             # The wait for a volume on another node is no fault: the simulation attaches volumes.
             awaits_volume = any(attached_elsewhere(live.pod, cluster.snapshot, self._attached()))
             is_stalled = not may_be_new or (
-                progress.setback is not None and not progress.is_starting_normally
+                progress.setup_failure is not None and not progress.is_starting_normally
             )
             if progress.error is not None or restarts or (is_stalled and not awaits_volume):
                 self.failing[live.key] = live
@@ -108,7 +110,7 @@ class UnreadyPods:
         elif not self._has_ready_pod((live.owner, live.revision)):
             # The pod has just started, but no other pod proves that its template works.
             self.failing[live.key] = live
-            self.young.add(live.key)
+            self.just_started.add(live.key)
 
     def _is_fault_of_node(self, live: LivePod) -> bool:
         """Return whether the pod's node is not Ready, so that its replacement may do better."""
@@ -123,7 +125,7 @@ class UnreadyPods:
         pods = self._store.active_pods_of(owner)
         return any(live.ready and live.revision == label for live in pods)
 
-    def of(self, workload: Owner | None) -> list[LivePod]:
+    def failing_pods_of(self, workload: Owner | None) -> list[LivePod]:
         """Return the failing pods of a workload, unless their nodes are at fault."""
         return self._by_workload.get(workload, [])
 
@@ -132,7 +134,7 @@ class UnreadyPods:
 
         The evidence is the time of the snapshot, a time in the pod's conditions, or a restart.
         """
-        pods = [live.pod for live in self.of(workload)]
+        pods = [live.pod for live in self.failing_pods_of(workload)]
         return any(
             self._cluster.calendar.known
             or any(condition.last_transition_time for condition in pod.status.conditions)
@@ -151,7 +153,9 @@ class UnreadyPods:
         """
         revision = live.owner, live.revision
         failing = [
-            old for old in self.of(store.workload_of(live)) if self.may_recur(old, live.pod.spec)
+            old
+            for old in self.failing_pods_of(store.workload_of(live))
+            if self.fault_may_recur(old, live.pod.spec)
         ]
         if not failing or live.owner is None:
             return False
@@ -161,7 +165,7 @@ class UnreadyPods:
             failing = [old for old in failing if (old.owner, old.revision) == revision]
         elif self._has_ready_pod(revision):
             return False
-        if any((old.owner, old.revision) in self.broken for old in failing):
+        if any((old.owner, old.revision) in self.broken_revisions for old in failing):
             return True
 
         # Only some pods fail. The fault stays with the node of a DaemonSet's pod, and with the
@@ -186,11 +190,13 @@ class UnreadyPods:
 
         It does if all the failing pods whose fault it may share are Pending.
         """
-        failing = self.of(store.workload_of(live))
-        phases = {old.pod.status.phase for old in failing if self.may_recur(old, live.pod.spec)}
+        failing = self.failing_pods_of(store.workload_of(live))
+        phases = {
+            old.pod.status.phase for old in failing if self.fault_may_recur(old, live.pod.spec)
+        }
         return not live.ready and phases == {"Pending"}
 
-    def may_recur(self, old: LivePod, new: PodSpec) -> bool:
+    def fault_may_recur(self, old: LivePod, new: PodSpec) -> bool:
         """Return whether the fault of the pod `old` may also affect a pod with the spec `new`.
 
         Only an image error can be ruled out: if `new` no longer uses one of the old images.

@@ -14,7 +14,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.webhooks import Webhook
 from kschedx.model.cluster.pod_creation import CreationRefusal
 from kschedx.model.cluster.reported_refusals import WEBHOOK_FAILS
-from kschedx.model.cluster.webhooks import is_asked, required_webhooks, selects, service_pods
+from kschedx.model.cluster.webhooks import is_called_for, required_webhooks, selects, service_pods
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.simulation import CannotStart
 from kschedx.replay.simulate.live_pod import LivePod
@@ -48,7 +48,7 @@ class WebhookEndpoints:
     def __init__(self, served: Sequence[ServedWebhook], store: ObjectStore) -> None:
         self._served = served
         self._store = store
-        self.doubted: list[tuple[LivePod, ServedWebhook]] = []
+        self.possibly_refused: list[tuple[LivePod, ServedWebhook]] = []
         """The new pods of a webhook itself that were admitted while it had no endpoint.
 
         In a real cluster the webhook may refuse such a pod, and then it never comes back.
@@ -61,22 +61,25 @@ class WebhookEndpoints:
 
         A webhook's pod that is being deleted may still answer, so the new pod is admitted then. If
         the real webhook no longer answers, other workloads retry until it is back. Only the
-        webhook's own replacement could be refused for good, so that pod is added to `doubted`.
+        webhook's own replacement could be refused for good, so that pod is added to
+        `possibly_refused`.
         """
         for served in self.without_endpoint():
             name = served.webhook.name
             self.interrupted[name] = None
-            is_called = is_asked(served.webhook, new.pod, snapshot)  # None if that is not known
+            is_called = is_called_for(
+                served.webhook, new.pod, snapshot
+            )  # None if that is not known
             if is_called and not self._ready_pods(served):
                 return _refusal_by(name)
             if is_called is not False and selects(served.service, new.pod):
-                self.doubted.append((new, served))
+                self.possibly_refused.append((new, served))
         return None
 
     def lasting_refusal(self, pod: Pod, snapshot: Snapshot) -> EndpointRefusal | None:
         """Return the refusal of a pod that would be created after the simulation; else None."""
         for served in self.without_endpoint():
-            if is_asked(served.webhook, pod, snapshot):
+            if is_called_for(served.webhook, pod, snapshot):
                 return _refusal_by(served.webhook.name)
         return None
 

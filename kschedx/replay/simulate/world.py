@@ -32,7 +32,7 @@ from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.controllers.persistent_volumes import (
     allowed_ephemeral_claims,
     bind_immediate_claims,
-    delete_claims,
+    without_claims_of_pod,
 )
 from kschedx.replay.simulate.events import ATTACHED, RESYNC, STOPPED, Disruption
 from kschedx.replay.simulate.held_pods import why_held_is_unknown
@@ -65,7 +65,7 @@ class SchedulingPolicy(Record):
 
     def on_removed(self, world: World, live: LivePod) -> None:
         """React to a pod that has left its node. By default, retry the pending pods."""
-        world.wake(live)
+        world.retry_pending_pods(live)
 
     def on_assumed(self, world: World, live: LivePod) -> None:
         """React to a pod that has been assigned to a node. By default, do nothing."""
@@ -210,8 +210,10 @@ class World(WorldState):
         self.record("created", live)
         self.cache.put_waiting(view)
         self.enqueue(live)
-        if owner is not None and self.busy_for == owner:
-            self.busy_for = None  # the scheduler was paused until this pod exists: see `wake`
+        if owner is not None and self.scheduler_waits_for == owner:
+            self.scheduler_waits_for = (
+                None  # the scheduler was paused until this pod exists: see `retry_pending_pods`
+            )
         return True
 
     def create_bare_pod(self, arriving: Pod) -> None:
@@ -255,7 +257,7 @@ class World(WorldState):
             # No kubelet will stop the pod. But a quota ignores a pod that is stuck Terminating.
             self._retry_blocked_controllers(live)
         else:
-            seconds = self.timing.stop(pod)
+            seconds = self.timing.seconds_to_stop(pod)
             if grace_seconds is not None:
                 seconds = min(seconds, grace_seconds)
             self.event_queue.add(self.now + seconds, STOPPED, key, live.uid)
@@ -268,13 +270,13 @@ class World(WorldState):
         node.
         """
         live = self.store.pods[key]
-        if live.pod.holding_finalizers and not with_node:
+        if live.pod.blocking_finalizers and not with_node:
             return
         self.record("gone", live, by=Disruption.NODE_LOST if with_node and live.active else None)
         self.store.pods.remove(key)
         self.queue.remove(key)
         self._detach(live)
-        self.cache.set_snapshot(delete_claims(live.pod, self.snapshot, self.store))
+        self.cache.set_snapshot(without_claims_of_pod(live.pod, self.snapshot, self.store))
         self._free_devices(live.pod)
         occupied_node = bool(live.node) and not live.terminal
         if not live.terminal:
@@ -286,7 +288,7 @@ class World(WorldState):
         self.notify_pod_changed(live)
         # The scheduler also keeps room for a pod that is nominated for a node.
         if occupied_node or live.pod.status.nominated_node_name:
-            self.wake(live)
+            self.retry_pending_pods(live)
 
     def update_pod(self, live: LivePod, pod: Pod, **fields: Any) -> LivePod:
         """Replace the pod object of `live`, in the store and in the scheduler's view.
@@ -405,7 +407,7 @@ class World(WorldState):
         # `watched` only grows, so a cached answer holds as long as its size is the same.
         return self._watches_racing_kind(len(self.watched))
 
-    def happens(self, race: Race, owner: Owner | None) -> bool:
+    def race_happens(self, race: Race, owner: Owner | None) -> bool:
         """Return whether the event that `race` names happens this time to the pods of `owner`.
 
         The answer is a choice that differs between orders of events. It is always False unless
@@ -424,7 +426,9 @@ class World(WorldState):
     def _let_new_pods_overtake(self, woken: tuple[PodView, ...]) -> None:
         """Put the snapshot's pods among `woken` into back-off, if new pods win their race."""
         pods = self.store.pods
-        old_pods = [view for view in woken if view.key in pods and self.initial.has(pods[view.key])]
+        old_pods = [
+            view for view in woken if view.key in pods and self.initial.has_pod(pods[view.key])
+        ]
         if not old_pods:
             return
         race = Race.NEW_POD_OVERTAKES
@@ -432,12 +436,12 @@ class World(WorldState):
         owners: Iterable[Owner | None] = self.watched
         if race not in self.choices.races:
             waiting = filter(None, map(pods.get, self.cache.waiting))
-            owners = (live.owner for live in waiting if not self.initial.has(live))
-        if any(self.happens(race, owner) for owner in owners):
+            owners = (live.owner for live in waiting if not self.initial.has_pod(live))
+        if any(self.race_happens(race, owner) for owner in owners):
             for view in old_pods:
                 self.queue.restart_backoff(view.key, self.now)
 
-    def wake(self, live: LivePod) -> None:
+    def retry_pending_pods(self, live: LivePod) -> None:
         """Tell the scheduling queue that a pod has left its node, so that it retries others."""
         woken = self._requeue(PodEvent(PodChangeKind.DELETED, live.view))
         if woken:
@@ -447,8 +451,8 @@ class World(WorldState):
         replacement_may_come_first = (
             self.queue.has_work
             and live.owner in self.watched
-            and self.busy_for is None
+            and self.scheduler_waits_for is None
             and live.terminating
         )
         if replacement_may_come_first and self.choose(2) == 1:
-            self.busy_for = live.owner
+            self.scheduler_waits_for = live.owner

@@ -31,7 +31,7 @@ from kschedx.replay.simulate.events import EventQueue, SimulationEvent
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.orders import Choices
 from kschedx.replay.simulate.scheduler_cache import SchedulerCache
-from kschedx.replay.simulate.starts import Starts
+from kschedx.replay.simulate.starts import StartChecks
 from kschedx.replay.simulate.unready_pods import Recovery
 from kschedx.replay.simulate.webhook_endpoints import WebhookEndpoints
 
@@ -84,7 +84,7 @@ class WorldState:
         """The answers to what Kubernetes leaves open, which together define an order of events."""
         self.choose = self.choices.choose
         """Function that takes a number of equally valid options, and returns the index of one."""
-        self.busy_for: Owner | None = None
+        self.scheduler_waits_for: Owner | None = None
         """The controller that must create its next pod before the scheduler continues, or None.
 
         This simulates a race that the controller wins against the scheduler.
@@ -132,10 +132,11 @@ class WorldState:
         """The names of all nodes that have been added during the simulation."""
         self.scaled_up: dict[str, Node] = {}
         """The nodes that an autoscaler has added, by name."""
-        self.ordered_for: dict[str, tuple[str, set[Owner | None]]] = {}
+        self.autoscaler_orders: dict[str, tuple[str, set[Owner | None]]] = {}
         """A pair for each node that Cluster Autoscaler has ordered, by node name.
 
-        The pair has the node's `AddedNode.doubt`, and the workloads whose pods it was ordered for.
+        The pair has the node's `AddedNode.unknown_group`, and the workloads whose pods it was
+        ordered for.
         """
         self.scale_up_varies = False
         """Whether pods have competed for an autoscaler's nodes, so that chance may matter."""
@@ -143,7 +144,7 @@ class WorldState:
         """The names of the nodes that have failed during the simulation."""
         self.lost_zones: frozenset[str] = frozenset()
         """The zones that have failed as a whole."""
-        self.never_tainted: dict[str, str] = {}
+        self.why_no_eviction: dict[str, str] = {}
         """Why the node controller does not evict the pods of a failed node, by node name."""
         self.taint_queue_seconds = 0
         """The seconds between the tainting of the first failed node and that of the last."""
@@ -216,7 +217,7 @@ class WorldState:
         """
 
         # The checks that a new pod must pass.
-        self.starts = Starts(initial, self.store)
+        self.starts = StartChecks(initial, self.store)
         """The check whether a pod that has a node can start."""
         self.admission = SimulatedAdmission(initial, control_plane, self.store, self.not_checked)
         """The API server's defaults and checks for new pods and claims."""

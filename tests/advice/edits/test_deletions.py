@@ -1,7 +1,7 @@
 """Pods that are deleted or moved."""
 
 from kschedx.advice.edits.deletions import EndDeletion
-from kschedx.advice.edits.move_price import Price
+from kschedx.advice.edits.move_price import MovePrice
 from kschedx.advice.edits.moves import MovePod
 from tests.builders import cluster, node, pod
 
@@ -18,7 +18,7 @@ def test_end_deletion() -> None:
 
 def test_moved_pods_are_recreated_on_their_new_nodes() -> None:
     before = cluster(node("a"), node("b"), pod("x", node="a"), pod("y", node="a"))
-    edit = MovePod("default/x", "a", "b", Price.HARMLESS)
+    edit = MovePod("default/x", "a", "b", MovePrice.HARMLESS)
     _, after = edit.apply(pod(), before)
 
     assert {name: [p.key for p in view.pods] for name, view in after.nodes.items()} == {

@@ -115,7 +115,7 @@ def test_no_second_soft_constraint_over_the_same_key() -> None:
 
 def test_count_own_revision_in_anti_affinity() -> None:
     before = pod(spec={"affinity": {"podAntiAffinity": {REQUIRED: [term(RACK), term(HOST)]}}})
-    edit = CountOwnRevision(HOST, apart=True)
+    edit = CountOwnRevision(HOST, in_anti_affinity=True)
 
     path = f"/affinity/podAntiAffinity/{REQUIRED}/1/matchLabelKeys"
     assert patch(edit, before) == ({"op": "add", "path": path, "value": ["pod-template-hash"]},)

@@ -3,7 +3,7 @@
 import pytest
 
 from kschedx.advice.edits.nodes import LabelNodes
-from kschedx.advice.remedies.label_node import missing_labels
+from kschedx.advice.remedies.label_node import missing_label_edits
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.node import Node
 from tests.advice.cards import in_why_and_try, of_new_workload, why
@@ -42,13 +42,13 @@ VALUES: dict[str, tuple[str, tuple[Node, ...], list[LabelNodes]]] = {
 
 @pytest.mark.parametrize(("key", "nodes", "expected"), VALUES.values(), ids=VALUES.keys())
 def test_missing_labels(key: str, nodes: tuple[Node, ...], expected: list[LabelNodes]) -> None:
-    assert list(missing_labels(key, cluster(*nodes))) == expected
+    assert list(missing_label_edits(key, cluster(*nodes))) == expected
 
 
 def test_the_host_name_is_the_node_itself() -> None:
     bare = [Node(metadata=ObjectMeta(name=name)) for name in "ab"]
 
-    assert list(missing_labels(HOST, cluster(*bare))) == [
+    assert list(missing_label_edits(HOST, cluster(*bare))) == [
         LabelNodes(HOST, (("a", "a"), ("b", "b")), "")
     ]
 

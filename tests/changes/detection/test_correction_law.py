@@ -11,8 +11,8 @@ import shlex
 
 import pytest
 
-from kschedx.model.api.field_paths import address_in, field_at, with_field
-from kschedx.model.api.json_patch import patched
+from kschedx.model.api.field_paths import field_at, resolve_path_keys, with_field
+from kschedx.model.api.json_patch import patched_document
 from kschedx.model.api.validation import format_path
 from tests.changes.detection.mistakes import (
     MISTAKES,
@@ -47,7 +47,7 @@ class Case:
 
     def assert_restores(self, fix, verb):
         (step,) = fix["steps"]
-        corrected = patched(self.wrong, step["patch"])
+        corrected = patched_document(self.wrong, step["patch"])
         assert corrected == self.healthy
         assert self.report(verb, corrected)["assessment"]["verdict"] == "ok"
 
@@ -62,7 +62,7 @@ def test_try_blames_the_field_and_restores_the_change(case):
 def test_check_blames_the_field_and_restores_the_change(case):
     finding = case.report("check", case.wrong)["findings"][0]
 
-    assert finding["field"]["path"] == format_path(address_in(case.wrong, case.path))
+    assert finding["field"]["path"] == format_path(resolve_path_keys(case.wrong, case.path))
     case.assert_restores(finding["fixes"][0], "check")
 
 
@@ -80,7 +80,7 @@ def test_why_blames_the_field_and_restores_the_change(case):
 
 def after_patch(document, kind, patch):
     if kind == "--type=json":
-        return patched(document, patch)
+        return patched_document(document, patch)
     if not isinstance(patch, dict):
         return patch
     return document | {key: after_patch(document.get(key), kind, patch[key]) for key in patch}

@@ -7,7 +7,7 @@ import pytest
 
 from kschedx.base.record import replace
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
-from kschedx.findings.accept import values_for
+from kschedx.findings.accept import accept_values_for
 from kschedx.model.cluster.references import ObjectName
 from tests.changes.detection.changes import CHANGES, Change
 from tests.questions import ask
@@ -119,8 +119,8 @@ def test_the_hint_names_no_object_of_a_code_that_it_accepts_as_a_whole():
     whole = Doubt("any", code=DoubtCode.REFERENCE)
     named = replace(whole, objects=(ObjectName("Deployment", "app", "web"),))
 
-    assert values_for([named]) == ["reference=Deployment/app/web"]
-    assert values_for([named, whole]) == ["reference"]
+    assert accept_values_for([named]) == ["reference=Deployment/app/web"]
+    assert accept_values_for([named, whole]) == ["reference"]
 
 
 @pytest.mark.parametrize(("key", "has_hint"), [("bank-pni", False), ("other", True)])

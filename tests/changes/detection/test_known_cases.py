@@ -63,7 +63,7 @@ def answer(folder, objects, question, monkeypatch):
 def test_list_equals_the_full_simulation(number, question, tmp_path, monkeypatch):
     objects = cluster(random.Random(f"{SEED}{number}"))
     quick, fewer = answer(tmp_path, objects, question, monkeypatch)
-    monkeypatch.setattr(KnownCases, "result_of", lambda *_: None)
+    monkeypatch.setattr(KnownCases, "derive_result", lambda *_: None)
     full, simulations = answer(tmp_path, objects, question, monkeypatch)
 
     assert fewer < simulations == len(full["cases"])

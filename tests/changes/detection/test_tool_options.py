@@ -87,7 +87,7 @@ def test_the_removal_of_a_force_option_is_forced(live, mode, expected, cluster_o
 def test_a_change_of_an_option_reaches_the_later_commands():
     old, new = (metadata_of(claim(each)) for each in ({POLICY: "keep"}, {}))
 
-    assert Write(old, new).matters
+    assert Write(old, new).has_relevant_change
 
 
 @pytest.mark.parametrize("only", ["", "add"])

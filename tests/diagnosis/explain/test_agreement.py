@@ -6,8 +6,8 @@ from kschedx.diagnosis.explain.reported.agreement import (
     Agreement,
     AgreementStatus,
     FitErrorText,
-    Replayed,
-    compare,
+    ReplayedResult,
+    compare_with_recorded,
     parse_fit_error,
 )
 from kschedx.model.api.meta import ObjectMeta
@@ -191,23 +191,23 @@ def test_recorded_and_replayed_messages_get_an_agreement_status(
     status: AgreementStatus,
     difference: str,
 ) -> None:
-    agreement = compare(pod_with(*conditions), Replayed.of(replayed))
+    agreement = compare_with_recorded(pod_with(*conditions), ReplayedResult.of(replayed))
 
     assert (agreement.status, agreement.difference) == (status, difference)
 
 
 def test_the_recorded_message_is_kept() -> None:
-    agreement = compare(pod_with(unscheduled(CPU)), Replayed.of(attempt(CPU)))
+    agreement = compare_with_recorded(pod_with(unscheduled(CPU)), ReplayedResult.of(attempt(CPU)))
 
     assert agreement == Agreement(AgreementStatus.AGREES, CPU, "2026-03-10T09:12:07Z")
 
 
 def test_recorded_message_is_not_compared_after_what_if_changes() -> None:
-    fits = Replayed(winners=("a",), has_what_if_changes=True)
-    alike = Replayed.of(attempt(CPU), has_what_if_changes=True)
+    fits = ReplayedResult(winners=("a",), has_what_if_changes=True)
+    alike = ReplayedResult.of(attempt(CPU), has_what_if_changes=True)
 
-    agreement = compare(pod_with(unscheduled(CPU)), fits)
+    agreement = compare_with_recorded(pod_with(unscheduled(CPU)), fits)
 
     assert agreement.status is AgreementStatus.NOT_COMPARABLE
     assert agreement.difference == "recorded without the changes of --with and --without"
-    assert compare(pod_with(unscheduled(CPU)), alike).status is AgreementStatus.AGREES
+    assert compare_with_recorded(pod_with(unscheduled(CPU)), alike).status is AgreementStatus.AGREES

@@ -4,7 +4,7 @@ import re
 from pathlib import Path
 
 import kschedx.diagnosis.explain
-from kschedx.diagnosis.explain.remark import NAMED_OBJECTS
+from kschedx.diagnosis.explain.remark import MAX_NAMED_OBJECTS
 from tests.builders import node, snapshot
 from tests.diagnosis.explain.diagnoses import (
     capacity_facts,
@@ -38,9 +38,9 @@ def test_every_remark_has_a_test_of_its_facts() -> None:
 
 
 def test_objects_are_named_up_to_a_number_and_counted() -> None:
-    nodes = [node(f"n{i:02}", labels={"disktype": "ssd"}) for i in range(NAMED_OBJECTS + 5)]
+    nodes = [node(f"n{i:02}", labels={"disktype": "ssd"}) for i in range(MAX_NAMED_OBJECTS + 5)]
     held = snapshot(*nodes, wanted(spec={"nodeSelector": {"disktyp": "ssd"}}))
     (remark,) = remarks_of(held)
 
-    assert remark.facts["node_count"] == NAMED_OBJECTS + 5
-    assert len(remark.objects) == NAMED_OBJECTS
+    assert remark.facts["node_count"] == MAX_NAMED_OBJECTS + 5
+    assert len(remark.objects) == MAX_NAMED_OBJECTS

@@ -69,7 +69,7 @@ def test_request_is_split_into_the_parts_that_sum_to_it(
     view = pod_view("p", spec=spec)
     request = resource_request(view, "cpu")
 
-    assert (request.sum(), request.init_container) == (text, init_container)
+    assert (request.format_as_sum(), request.init_container) == (text, init_container)
     assert sum(part.amount for part in request.parts) == request.amount == view.spec_requests["cpu"]
 
 
@@ -77,13 +77,13 @@ def test_spec_resources_do_not_count_without_their_gate() -> None:
     spec = {"containers": [asks("main", "1")], "resources": {"requests": {"cpu": "2"}}}
     view = pod_view("p", spec=spec, accounting=Accounting(pod_level=False))
 
-    assert resource_request(view, "cpu").plain
+    assert resource_request(view, "cpu").is_single_container
 
 
 def test_only_the_largest_parts_of_a_request_are_named() -> None:
     parts = tuple(RequestPart(PartKind.CONTAINER, f"c{n}", 10 * n) for n in range(1, 10))
 
-    assert ResourceRequest("cpu", 450, parts, 450).sum() == (
+    assert ResourceRequest("cpu", 450, parts, 450).format_as_sum() == (
         "90m container c9 + 80m container c8 + 70m container c7 + 60m container c6 + "
         "50m container c5 + 100m in 4 more"
     )

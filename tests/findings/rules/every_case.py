@@ -6,7 +6,7 @@ from pathlib import Path
 from kschedx.answers.check import check
 from kschedx.answers.setup import set_up
 from kschedx.changes.deploy.manifests.plan import ManifestChange
-from kschedx.findings.rules import RULE
+from kschedx.findings.rules import RULE_BY_CODE
 from kschedx.findings.settings import CheckSettings
 from kschedx.model.snapshot.files.manifests import read_manifests
 from kschedx.replay.schedulers.choice import SchedulerChoice
@@ -15,7 +15,7 @@ from tests.findings.sets import manifests, report
 
 CASES = {
     (code, name): case
-    for code in RULE
+    for code in RULE_BY_CODE
     for name, case in importlib.import_module(
         f"tests.findings.rules.cases.{code.replace('-', '_')}"
     ).CASES.items()

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.model.api.release import NEWEST, OLDEST
+from kschedx.model.api.release import NEWEST_MINOR, OLDEST_MINOR
 from kschedx.model.api.served_kinds import served_kinds
 from kschedx.replay.apiserver.update_rules import update_rules
 from tests.case_files import FIXTURES
@@ -190,7 +190,7 @@ def test_verdict_depends_on_the_release(tmp_path, old, new, last, first):
     assert [len(refusals(tmp_path, old, new, version)) for version in (last, first)] == [1, 0]
 
 
-@pytest.mark.parametrize("minor", range(OLDEST, NEWEST + 1))
+@pytest.mark.parametrize("minor", range(OLDEST_MINOR, NEWEST_MINOR + 1))
 def test_every_supported_release_is_recorded(minor):
     assert served_kinds(minor)["apps/v1", "Deployment"]
     assert update_rules("Deployment.apps", minor).refused[""]["spec", "selector"] == ["all"]

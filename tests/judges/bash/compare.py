@@ -9,7 +9,7 @@ from tempfile import TemporaryDirectory
 from types import SimpleNamespace
 
 from kschedx.base.errors import KschedxError
-from kschedx.changes.deploy.commands import Command, KnownResult, Runner
+from kschedx.changes.deploy.commands import Command, CommandRunner, KnownResult
 from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.shell import Line
 from kschedx.changes.deploy.shell.interpreter import Interpreter
@@ -72,7 +72,7 @@ def calls_of_bash(script: str) -> list[list[str]]:
     return [call.split("\0") for call in calls[:-1]]
 
 
-class _Recorder(Runner):
+class _Recorder(CommandRunner):
     """Stands in for both the reader of lines and the simulation."""
 
     def __init__(self) -> None:

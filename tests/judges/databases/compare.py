@@ -11,7 +11,7 @@ from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.changes.deploy.manifests.planning import plan_apply
 from kschedx.changes.scenarios.rollout.description import describe
 from kschedx.changes.scenarios.rollout.report import RolloutRun
-from kschedx.model.api.json_patch import patched
+from kschedx.model.api.json_patch import patched_document
 from kschedx.model.api.release import parse_release
 from kschedx.model.snapshot.files.manifests import parse_manifests
 from kschedx.replay.schedulers.kube.cycle import KubeScheduler
@@ -109,7 +109,7 @@ def manifest_to_apply(record: Raw, folder: Path) -> Raw:
     words = flat(_script(record, folder).replace("\n#", "")) if record["paste"] == "before" else ""
     if "replaces the whole list" not in words:
         return record["new"]
-    return patched(record["new"], json.loads(shlex.split(record["commands"][-1])[-1]))
+    return patched_document(record["new"], json.loads(shlex.split(record["commands"][-1])[-1]))
 
 
 def _script(record: Raw, folder: Path) -> str:
@@ -158,7 +158,10 @@ def _run_differences(record: Raw, run: RolloutRun) -> Iterator[str]:
     deleted = names(entry.pod for entry in run.timeline if entry.event == "deleted")
     pairs = {
         "order": (_by_role(record, record["deleted"]), deleted),
-        "stuck": (_by_role(record, pending), names(run.stuck if run.outcome.stops else ())),
+        "stuck": (
+            _by_role(record, pending),
+            names(run.stuck if run.outcome.may_not_finish else ()),
+        ),
         "fewest Ready pods": (record["lowest"], run.ready.lowest),
     }
     for name, (real, said) in pairs.items():

@@ -25,7 +25,7 @@ from typing import Final
 
 import yaml
 
-from kschedx.model.cluster.clock import latest_time
+from kschedx.model.cluster.clock import calendar_at_latest_time
 from kschedx.model.snapshot.kinds import kind_of
 from kschedx.model.snapshot.snapshot import TAKEN_AT
 from tests.case_files import REPORT_CASES
@@ -83,7 +83,7 @@ def _namespace(name: str) -> Raw:
 
 def _objects_now(path: Path) -> list[Raw]:
     """The objects of a file, as old as they were, with the event that goes with each message."""
-    then = latest_time(read_text(path.read_bytes())).timestamp(0)
+    then = calendar_at_latest_time(read_text(path.read_bytes())).timestamp(0)
     shift = datetime.fromtimestamp(time.time(), UTC) - datetime.fromisoformat(then)
     moved = _TIME.sub(
         lambda old: f"{datetime.fromisoformat(old[0]) + shift:%Y-%m-%dT%H:%M:%S}", path.read_text()

@@ -6,7 +6,7 @@ from kschedx.answers.setup import control_plane_of, set_up
 from kschedx.base.errors import KschedxError
 from kschedx.changes.deploy.shell.reading import read_script
 from kschedx.changes.deploy.steps import RunScript
-from kschedx.model.api.json_patch import as_document, operations
+from kschedx.model.api.json_patch import as_document, diff_documents
 from kschedx.model.api.node import UNSCHEDULABLE
 from kschedx.model.api.quantity import is_quantity, to_nano
 from kschedx.model.snapshot.files.load import apply_server_defaults, read_files
@@ -32,14 +32,14 @@ def differences(recording, case):
     else:
         plane = control_plane_of(setup, before)
         result = run(plane, before, Change((RunScript(script, plane),)))  # nothing settles
-        after, ends = result.snapshot, result.ends[0].ends
+        after, ends = result.snapshot, result.step_results[0].ends
         error = next((end.refusal for end in ends if end.refusal), None)
         doubts = (d.message for end in ends for d in end.request.doubts if d.is_about_outcome)
         if unknown := [why for why in doubts if not why.startswith("the next Job")]:  # no object
             return unknown
     if (error is None) != (case["error"] is None):
         return [f"kschedx: {error}; kubectl: {case['error']}"]
-    found = [str(each) for each in operations(_read_fields(real), _read_fields(after))]
+    found = [str(each) for each in diff_documents(_read_fields(real), _read_fields(after))]
     ours, theirs = _rolling(before, after), _really_rolling(before, real)
     return found + ([f"rolls out {ours}, and not {theirs}"] if ours != theirs else [])
 

@@ -20,7 +20,7 @@ from collections import Counter
 from pathlib import Path
 from typing import Any
 
-from kschedx.model.api.json_patch import patched
+from kschedx.model.api.json_patch import patched_document
 from tests.conformance.pod_security import fix_patch, verdict
 from tests.judges.live.control_plane import Api, ControlPlane
 
@@ -204,7 +204,9 @@ def main() -> int:
                 seen["DIFFERENT"] += 1
                 sys.stdout.write(json.dumps(cases[-1] | {"kschedx": ours}) + "\n")
             elif patch := fix_patch(case):
-                after = real_verdict(plane.api, case["labels"], patched(case["pod"], patch))
+                after = real_verdict(
+                    plane.api, case["labels"], patched_document(case["pod"], patch)
+                )
                 seen["fixed" if after == [] else "NOT FIXED"] += 1
                 if after != []:
                     sys.stdout.write(json.dumps(cases[-1] | {"after the fix": after}) + "\n")

@@ -101,9 +101,11 @@ def _pods(about: str, record: Raw, change: ManifestChange) -> Verdict:
     """Compare the pods that `check` goes on to simulate with the real ones."""
     before = record["new"]["sets"] if about == "changed" else []
     items = cluster(record["new"] | {"sets": before})
-    (plan,) = plan_apply(change, _snapshot(items if before else items[:-1]), RELEASE).resources
-    if plan.unchecked and not plan.unchecked_headline.startswith("the rollout"):
-        return Verdict(about, NOT_CHECKED, (plan.unchecked,))
+    (plan,) = plan_apply(
+        change, _snapshot(items if before else items[:-1]), RELEASE
+    ).resource_changes
+    if plan.why_unchecked and not plan.unchecked_headline.startswith("the rollout"):
+        return Verdict(about, NOT_CHECKED, (plan.why_unchecked,))
     derived = plan.target.item.pods if plan.target else ()
     sharded = (pod_set for pod_set in record[about]["sets"] if SHARD_LABEL in pod_set["labels"])
     shards = {pod_set["labels"][SHARD_LABEL]: pod_set for pod_set in sharded}

@@ -54,7 +54,9 @@ def _renderings(path: Path) -> list[Rendering]:
     repository = Repository([str(path)], found, RepositoryOptions())
     _, minor, patch = map(int, KUBERNETES.split("."))
     renderer = repository.renderer(Release(minor=minor, patch=patch), "default")
-    return [repository.start(renderer, root, repository.tree) for root in repository.roots]
+    return [
+        repository.start_rendering(renderer, root, repository.tree) for root in repository.roots
+    ]
 
 
 def _fields(objects: Iterable[dict[str, Any]], *, by_position: bool = False) -> Fields:

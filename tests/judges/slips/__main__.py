@@ -45,7 +45,7 @@ def _by_minor(ask, servers):
 
 def rules(*servers):
     lines = schema_rules.table(_by_minor(schema_rules.enforced, servers))
-    Path(broken_rules.__file__).with_name(broken_rules.GENERATED).write_text("".join(lines))
+    Path(broken_rules.__file__).with_name(broken_rules.GENERATED_TABLE).write_text("".join(lines))
     return 0
 
 

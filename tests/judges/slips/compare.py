@@ -6,8 +6,8 @@ from pathlib import Path
 
 from kschedx.model.api.release import Release
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.apply import Method
-from kschedx.replay.apiserver.named import Named, kind_in
+from kschedx.replay.apiserver.apply import WriteMethod
+from kschedx.replay.apiserver.named import RequestedObject, kind_of_manifest
 from kschedx.replay.apiserver.server import Server
 from tests.judges.slips.cases import NAMESPACE, cases
 from tests.judges.slips.schema_rules import url_of
@@ -41,10 +41,13 @@ def load(file=RECORDED):
 
 def problems(item, minor):
     """Return why kschedx refuses to create an object, leaving aside its pods."""
-    named = Named(
-        kind_in(item["apiVersion"], item["kind"]), item["metadata"]["name"], NAMESPACE, item
+    named = RequestedObject(
+        kind_of_manifest(item["apiVersion"], item["kind"]),
+        item["metadata"]["name"],
+        NAMESPACE,
+        item,
     )
-    write = Server(Snapshot(), Release(minor)).create(named, Method(is_strict=True))
+    write = Server(Snapshot(), Release(minor)).create(named, WriteMethod(is_strict=True))
     return [each.message for each in write.refusals]
 
 

@@ -17,8 +17,8 @@ import tempfile
 from collections import Counter
 from pathlib import Path
 
-from kschedx.model.api.served_kinds import SERVED
-from kschedx.replay.apiserver.update_rules import UPDATES
+from kschedx.model.api.served_kinds import SERVED_KINDS_FILE
+from kschedx.replay.apiserver.update_rules import UPDATES_TABLE
 from tests.judges.updates import compare, record, ways_out
 from tests.judges.updates.server import api_server, minor_of, served
 
@@ -36,11 +36,13 @@ def record_release(binaries: str, emulated: str = "") -> int:
     options = [f"--emulated-version={emulated}"] if emulated else []
     with api_server(Path(binaries), [*options, *_ALL_APIS]) as plane:
         minor = minor_of(plane.api)
-        record.write(_PACKAGE / "model" / "api" / SERVED, minor, list(record.discovery(plane.api)))
+        record.write(
+            _PACKAGE / "model" / "api" / SERVED_KINDS_FILE, minor, list(record.discovery(plane.api))
+        )
     with api_server(Path(binaries), options) as plane:
         walks = [record.Walk(kind) for kind in served(plane.api)]
     record.write(
-        _PACKAGE / "replay" / "apiserver" / UPDATES,
+        _PACKAGE / "replay" / "apiserver" / UPDATES_TABLE,
         minor,
         [row for walk in walks for row in record.rows_of(walk)],
     )

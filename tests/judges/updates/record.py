@@ -10,7 +10,13 @@ from pathlib import Path as FilePath
 from typing import Any, Final, NamedTuple
 
 from kschedx.model.api.field_paths import Path
-from kschedx.replay.apiserver.update_rules import ALL, ANY, UpdateRules, changes, is_in_state
+from kschedx.replay.apiserver.update_rules import (
+    ALL,
+    ANY,
+    UpdateRules,
+    find_refused_changes,
+    is_in_state,
+)
 from tests.judges.live.control_plane import MERGE, Api, Raw
 from tests.judges.updates.fields import Field
 from tests.judges.updates.server import ServedKind, resources_of
@@ -197,7 +203,7 @@ def _actions(old: Raw, new: Raw, maps: set[Path]) -> set[tuple[Path, str]]:
         found.add((general, action))
         return False
 
-    assert not list(changes(old, new, note))
+    assert not list(find_refused_changes(old, new, note))
     return found
 
 

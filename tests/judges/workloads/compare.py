@@ -120,7 +120,7 @@ def _near_the_closest(tried: list[tuple[int, Choices, list[str]]], start: int) -
         if not closest.made:
             return
         made, number = list(closest.made), random.randrange(len(closest.made))
-        made[number] = (made[number] + random.randint(1, 3)) % closest.options[number]
+        made[number] = (made[number] + random.randint(1, 3)) % closest.option_counts[number]
         kept = made[: random.choice((None, number + 1, 0))]
         yield Choices(tuple(kept), sample=random.randrange(1, 2**31 - 1))
 

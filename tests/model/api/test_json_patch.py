@@ -5,7 +5,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from kschedx.model.api.json_patch import as_merge_patch, json_patch, operations
+from kschedx.model.api.json_patch import as_merge_patch, diff_documents, json_patch
 from kschedx.model.api.pod import PodSpec
 
 TAINTS = [{"key": key, "operator": "Exists"} for key in "abc"]
@@ -76,4 +76,4 @@ def test_json_patch_lists_the_operations_from_old_to_new(
     ],
 )
 def test_merge_patch_is_made_only_if_it_has_the_same_effect(before, after, merge_patch):
-    assert as_merge_patch(operations(before, after, "/spec")) == merge_patch
+    assert as_merge_patch(diff_documents(before, after, "/spec")) == merge_patch

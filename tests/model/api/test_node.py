@@ -1,6 +1,6 @@
 import pytest
 
-from kschedx.model.api.node import reported_name
+from kschedx.model.api.node import normalize_image_name
 
 
 @pytest.mark.parametrize(
@@ -15,4 +15,4 @@ from kschedx.model.api.node import reported_name
     ],
 )
 def test_image_name_is_normalized_as_nodes_report_it(image: str, expected: str) -> None:
-    assert reported_name(image) == expected
+    assert normalize_image_name(image) == expected

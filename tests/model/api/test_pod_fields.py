@@ -6,9 +6,9 @@ import msgspec
 import pytest
 
 from kschedx.model.api.pod import Pod, PodSpec, PodTemplate
-from kschedx.model.api.pod_fields import POD_FIELDS, RuleKind, Trait, fields_with, paths_of_rules
+from kschedx.model.api.pod_fields import POD_FIELDS, RuleKind, Trait, fields_with, rule_path_pattern
 from kschedx.model.cluster.mutations.mutation import Mutation
-from kschedx.model.cluster.revisions import HIDDEN, template_changes
+from kschedx.model.cluster.revisions import HIDDEN_VALUE, template_changes
 from kschedx.model.cluster.template_differences import placement_rules
 from kschedx.model.ecosystem.kueue_integrations import pod_shape
 from kschedx.model.ecosystem.owner_kind import PLACEMENT
@@ -79,7 +79,9 @@ def test_field_states_the_rules_of_its_row(field):
 def test_change_of_a_field_is_suspected_only_for_its_own_rules(field):
     paths = [change.path for change in changes_of(field)]
 
-    suspected = {k for k in RuleKind if any(re.search(paths_of_rules(k), path) for path in paths)}
+    suspected = {
+        k for k in RuleKind if any(re.search(rule_path_pattern(k), path) for path in paths)
+    }
 
     assert suspected == field.rules.keys()
 
@@ -89,7 +91,7 @@ def test_change_of_a_field_is_shown_with_its_value(field):
     values = [change.after for change in changes_of(field)]
 
     assert values
-    assert HIDDEN not in values
+    assert HIDDEN_VALUE not in values
 
 
 @for_each_field

@@ -7,7 +7,7 @@ from kschedx.model.api.quantity import (
     format_amounts,
     format_exact,
     scheduler_amount,
-    show,
+    show_amount,
     show_shortfall,
 )
 
@@ -31,7 +31,7 @@ SHOWN: dict[str, tuple[str, str, str]] = {
 
 @pytest.mark.parametrize(("resource", "quantity", "text"), SHOWN.values(), ids=SHOWN.keys())
 def test_quantity_is_shown_in_a_short_form(resource: str, quantity: str, text: str) -> None:
-    assert show(resource, scheduler_amount(resource, quantity)) == text
+    assert show_amount(resource, scheduler_amount(resource, quantity)) == text
 
 
 @pytest.mark.parametrize("quantity", ["8123456Ki", "18250M", "2Gi", "7732", "65842176Ki"])

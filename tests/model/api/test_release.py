@@ -4,8 +4,13 @@ import pytest
 
 from kschedx.base.errors import KschedxError
 from kschedx.model.api.feature_gate_table import COLUMNS
-from kschedx.model.api.feature_gates import HISTORIES, REFUSED, RELEVANT, is_on_by_default
-from kschedx.model.api.release import NEWEST, OLDEST, parse_release
+from kschedx.model.api.feature_gates import (
+    GATE_HISTORIES,
+    REFUSED_GATE_VALUES,
+    RELEVANT_GATES,
+    is_on_by_default,
+)
+from kschedx.model.api.release import NEWEST_MINOR, OLDEST_MINOR, parse_release
 
 
 @pytest.mark.parametrize(
@@ -46,7 +51,7 @@ def test_an_unknown_version_is_replayed_as_the_nearest(
 ) -> None:
     release = parse_release(text)
 
-    assert (release.version, release.instead_of) == (version, instead_of)
+    assert (release.version, release.unsupported_version) == (version, instead_of)
 
 
 @pytest.mark.parametrize("text", ["1.17.3", "2.0", "latest", ""])
@@ -133,15 +138,21 @@ def test_default_of_a_gate_is_that_of_the_patch_release(gate: str, on: str, off:
 
 
 def test_every_gate_has_a_state_for_every_version() -> None:
-    assert [minor for minor, patch in COLUMNS if not patch] == list(range(OLDEST, NEWEST + 1))
-    assert {len(states) for states in HISTORIES.values()} == {len(COLUMNS)}
-    assert not RELEVANT & REFUSED.keys()
-    assert RELEVANT | REFUSED.keys() <= HISTORIES.keys()
+    assert [minor for minor, patch in COLUMNS if not patch] == list(
+        range(OLDEST_MINOR, NEWEST_MINOR + 1)
+    )
+    assert {len(states) for states in GATE_HISTORIES.values()} == {len(COLUMNS)}
+    assert not RELEVANT_GATES & REFUSED_GATE_VALUES.keys()
+    assert RELEVANT_GATES | REFUSED_GATE_VALUES.keys() <= GATE_HISTORIES.keys()
 
 
 @pytest.mark.parametrize(("minor", "patch"), COLUMNS)
 def test_no_release_has_a_default_that_is_refused_or_unreplayed(minor: int, patch: int) -> None:
-    refused = [gate for gate, on in REFUSED.items() if is_on_by_default(gate, minor, patch) is on]
+    refused = [
+        gate
+        for gate, on in REFUSED_GATE_VALUES.items()
+        if is_on_by_default(gate, minor, patch) is on
+    ]
 
     assert refused == []
     assert parse_release(f"1.{minor}.{patch}").unreplayed_device_gates == []

@@ -3,7 +3,12 @@ from typing import Any
 import pytest
 
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.accounting import Accounting, is_extended, is_scalar, is_tracked
+from kschedx.model.cluster.accounting import (
+    Accounting,
+    is_extended_resource,
+    is_scalar_resource,
+    is_tracked_resource,
+)
 from kschedx.model.cluster.pod_view import PodView
 from tests.builders import pod
 
@@ -220,7 +225,7 @@ NONZERO: dict[str, tuple[dict[str, Any], dict[int, tuple[int, int]]]] = {
 def test_nonzero_requests_for_scoring_depend_on_the_version(
     spec: dict[str, Any], expected: dict[int, tuple[int, int]]
 ) -> None:
-    assert {minor: view(spec, minor=minor).nonzero for minor in expected} == expected
+    assert {minor: view(spec, minor=minor).scoring_requests for minor in expected} == expected
 
 
 @pytest.mark.parametrize(
@@ -248,7 +253,11 @@ def test_nonzero_requests_for_scoring_depend_on_the_version(
 def test_resource_names_are_classified_as_the_scheduler_does(
     resource: str, *, extended: bool, scalar: bool, counted: bool
 ) -> None:
-    assert (is_extended(resource), is_scalar(resource), is_tracked(resource)) == (
+    assert (
+        is_extended_resource(resource),
+        is_scalar_resource(resource),
+        is_tracked_resource(resource),
+    ) == (
         extended,
         scalar,
         counted,

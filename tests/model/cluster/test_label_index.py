@@ -2,7 +2,7 @@ from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from kschedx.model.api.meta import LabelSelector, LabelSelectorRequirement
-from kschedx.model.api.selectors import parse
+from kschedx.model.api.selectors import parse_label_selector
 from kschedx.model.cluster.label_index import LabelIndex, narrowest, required_label_of
 
 KEYS = st.sampled_from(["zone", "host", "disk"])
@@ -33,7 +33,9 @@ def test_the_narrowest_pin_has_the_fewest_values() -> None:
 def test_index_finds_every_selector_that_matches(
     exact: dict[str, str], key: str, operator: str, labels: dict[str, str]
 ) -> None:
-    selector = parse(LabelSelector(exact, (LabelSelectorRequirement(key, operator, ("a", "b")),)))
+    selector = parse_label_selector(
+        LabelSelector(exact, (LabelSelectorRequirement(key, operator, ("a", "b")),))
+    )
     labels |= exact
     assume(selector.matches(labels))
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.advice.kubectl.shell import with_options
+from kschedx.advice.kubectl.shell import with_cluster_options
 from kschedx.cli.main import run
 from kschedx.model.cluster.printed_commands import (
     await_revision_command,
@@ -62,7 +62,9 @@ def test_a_pod_called_all_is_not_deleted_by_name(
 def test_the_wait_for_a_revision_gets_options_and_quotes_its_values() -> None:
     line = await_revision_command("default", "db", "-x; y")
 
-    assert with_options(line, [("--context", "a")]).startswith("while kubectl --context=a get ")
+    assert with_cluster_options(line, [("--context", "a")]).startswith(
+        "while kubectl --context=a get "
+    )
     assert " | grep -qxFe '-x; y'; do " in line
     assert await_revision_command("default", "db", "") == ""
 
@@ -70,7 +72,7 @@ def test_the_wait_for_a_revision_gets_options_and_quotes_its_values() -> None:
 def test_options_go_to_every_kubectl_and_into_no_argument() -> None:
     line = 'kubectl get x | kubectl patch -p \'{"a": "it\'"\'"\'s | kubectl "}\' && kubectl y'
 
-    assert with_options(line, [("--context", "a b")]) == (
+    assert with_cluster_options(line, [("--context", "a b")]) == (
         line.replace("kubectl get", "kubectl '--context=a b' get")
         .replace("kubectl patch", "kubectl '--context=a b' patch")
         .replace("kubectl y", "kubectl '--context=a b' y")

@@ -155,4 +155,4 @@ def test_release_of_flux_is_named_after_its_target_namespace() -> None:
     ],
 )
 def test_mark_pauses_the_resource(group: str, kind: str, metadata: Any) -> None:
-    assert convert({"metadata": metadata}, TYPES[group, kind]).pause
+    assert convert({"metadata": metadata}, TYPES[group, kind]).pause_clause

@@ -3,7 +3,7 @@
 import pytest
 
 from kschedx.base.credentials import without_credentials
-from kschedx.model.cluster.events import Reported
+from kschedx.model.cluster.events import ReportedMessage
 from kschedx.model.ecosystem.event_phrases import Meaning, only_phrases
 
 AMOUNTS = "requested: requests.cpu=1100m, used: requests.cpu=43950m, limited: requests.cpu=44"
@@ -31,7 +31,7 @@ GOOGLE = "Quota 'PREEMPTIBLE_NVIDIA_A100_GPUS' exceeded. Limit: 8.0 in region eu
     ],
 )
 def test_saved_message_is_quoted_with_the_figures(message: str, figures: str) -> None:
-    saved = Reported.of("Failed", only_phrases(message))
+    saved = ReportedMessage.of("Failed", only_phrases(message))
 
     assert (saved.quote, saved.meaning, saved.is_verbatim) == (figures, Meaning.QUOTA, False)
 

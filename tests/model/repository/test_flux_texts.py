@@ -19,17 +19,17 @@ VALUES = {"A": "prod-eu.1", "EMPTY": "", "SECRET": None}
     ],
 )
 def test_variables(text, expected):
-    assert Variables(VALUES).in_text(text) == expected
+    assert Variables(VALUES).substitute_in_text(text) == expected
 
 
 def test_a_default_does_not_count_if_a_source_of_variables_is_unread():
-    assert Variables(VALUES, is_complete=False).in_text("${B:=5Gi}") == "${B:=5Gi}"
+    assert Variables(VALUES, is_complete=False).substitute_in_text("${B:=5Gi}") == "${B:=5Gi}"
 
 
 def test_an_object_can_opt_out():
     text = b"kustomize.toolkit.fluxcd.io/substitute: disabled\na: ${A}"
 
-    assert Variables(VALUES).in_object(text) == text
+    assert Variables(VALUES).substitute_in_object(text) == text
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from kschedx.model.repository.plain_values import with_operations
+from kschedx.model.repository.plain_values import with_json_patch
 from kschedx.model.snapshot.files.yaml_values import documents
 from tests.findings.sets import node
 from tests.model.repository.trees import (
@@ -247,7 +247,7 @@ def test_a_finding_names_the_toleration_that_almost_matches():
     ],
 )
 def test_a_patch_of_a_stored_object_fits_a_manifest_without_defaults(operation, expected):
-    assert with_operations({"a": [1]}, [operation]) == expected
+    assert with_json_patch({"a": [1]}, [operation]) == expected
 
 
 LIMITS = {"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 0}}

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kschedx.model.repository.source_fields import FIELDS, unread_fields
+from kschedx.model.repository.source_fields import FIELDS, unlisted_fields
 from tests.model.repository.schemas import SCHEMAS, with_field
 
 GENERATORS = """clusterDecisionResource clusters git.template list.elementsYaml list.template merge
@@ -29,7 +29,7 @@ NOT_CHECKED = {
 @pytest.mark.parametrize("kind", {**FIELDS, **SCHEMAS})
 def test_each_field_of_a_schema_is_in_the_table_or_is_named(kind):
     named = [
-        path for name in SCHEMAS[kind] for path in unread_fields(kind, with_field({}, name, 1))
+        path for name in SCHEMAS[kind] for path in unlisted_fields(kind, with_field({}, name, 1))
     ]
 
     assert sorted(named) == sorted(NOT_CHECKED.get(kind, []))
@@ -45,4 +45,4 @@ def test_each_field_of_the_table_is_in_the_schema_and_listed_once(kind):
 def test_a_field_of_a_later_release_is_named_unless_it_is_empty():
     spec = {"later": 1, "off": False, "valuesFrom": [{"name": "a"}, {"merge": "deep"}]}
 
-    assert list(unread_fields("HelmRelease", spec)) == ["later", "valuesFrom.merge"]
+    assert list(unlisted_fields("HelmRelease", spec)) == ["later", "valuesFrom.merge"]

@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from kschedx.model.repository import charts, programs
-from kschedx.model.repository.masking import masked, safe_message
+from kschedx.model.repository.masking import mask_secrets, safe_message
 from tests.model.repository.trees import (
     FINE,
     TEMPLATE,
@@ -309,7 +309,7 @@ def test_no_output_has_a_secret(name, output):
 def test_a_secret_is_masked_in_base64(before, start):
     encoded = b64encode(f"{before}{SECRET}!".encode()).decode()
 
-    assert masked(f"cannot use {start}{encoded} here", [SECRET]) == "cannot use *** here"
+    assert mask_secrets(f"cannot use {start}{encoded} here", [SECRET]) == "cannot use *** here"
 
 
 def test_masking_keeps_the_field_and_the_object_of_an_error():

@@ -3,7 +3,7 @@
 import pytest
 
 from kschedx.model.repository.plain_values import ABSENT
-from kschedx.model.repository.yaml_edits import Block, NotEditableError, with_value
+from kschedx.model.repository.yaml_edits import LiteralBlockList, NotEditableError, with_value
 
 EDITS = {
     "comments": ("# a\na:\n  b: 1  # why\n# c\n", "a.b", 2, "# a\na:\n  b: 2  # why\n# c\n"),
@@ -42,7 +42,7 @@ EDITS = {
     "a value after that mark": ("\ufeffa: 1\n", "a", 2, "\ufeffa: 2\n"),
     "in a literal block": ("a: |\n  b: 1\nd: 1\n", "a.c", 2, "a: |\n  b: 1\n  c: 2\nd: 1\n"),
     "after a literal block": ("a: |\n  text\n\n", "b", 2, "a: |\n  text\nb: 2\n\n"),
-    "a new literal block": ("a: 1\n", "b", Block([{"c": 2}]), "a: 1\nb: |-\n  - c: 2\n"),
+    "a new literal block": ("a: 1\n", "b", LiteralBlockList([{"c": 2}]), "a: 1\nb: |-\n  - c: 2\n"),
     "after an alias": ("a: &x 1\nb:\n  c: *x\n", "b.d", 2, "a: &x 1\nb:\n  c: *x\n  d: 2\n"),
 }
 REFUSED = {

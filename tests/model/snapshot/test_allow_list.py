@@ -10,7 +10,12 @@ import pytest
 
 from kschedx.model.api.workloads.revision import ControllerRevision
 from kschedx.model.snapshot import allow_list
-from kschedx.model.snapshot.allow_list import TEXTS, Rewriter, apply_allow_list, fields_of_types
+from kschedx.model.snapshot.allow_list import (
+    FIELD_CATEGORIES,
+    Rewriter,
+    apply_allow_list,
+    fields_of_types,
+)
 from tests.builders import pod
 
 
@@ -32,11 +37,11 @@ def fields_with_text() -> Iterator[str]:
 
 def test_every_field_with_text_is_listed() -> None:
     """A new field: say in allow_list.py what it holds, or leave it out of the type."""
-    assert set(fields_with_text()) == TEXTS.keys() - {"PodStatus.conditions"}
+    assert set(fields_with_text()) == FIELD_CATEGORIES.keys() - {"PodStatus.conditions"}
 
 
 def test_a_field_that_is_not_listed_cannot_be_saved(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.delitem(allow_list.TEXTS, "Container.image")
+    monkeypatch.delitem(allow_list.FIELD_CATEGORIES, "Container.image")
 
     with pytest.raises(KeyError):
         Rewriter({})(pod())

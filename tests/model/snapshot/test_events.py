@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from kschedx.model.api.event import Event
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.cluster.events import Reported, events_of
+from kschedx.model.cluster.events import ReportedMessage, events_of
 from kschedx.model.ecosystem.event_phrases import PHRASES, only_phrases, phrases_in
 from kschedx.model.snapshot.files.load import read_files
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -110,13 +110,13 @@ def test_saved_phrases_are_recognized_like_the_whole_message(parts: list[str]) -
     ],
 )
 def test_the_telling_part_of_a_message_is_quoted(message: str, quote: str) -> None:
-    assert Reported.of("Failed", message).quote == quote
+    assert ReportedMessage.of("Failed", message).quote == quote
 
 
 def test_a_known_phrase_is_quoted_after_a_dropped_value() -> None:
     message = f"volume {{{'/path ' * 40}}} failed: no space left on device: {'a word ' * 90}"
 
-    assert "no space left on device" in Reported.of("Failed", message).quote
+    assert "no space left on device" in ReportedMessage.of("Failed", message).quote
 
 
 @pytest.mark.parametrize("as_list", [False, True])
@@ -134,11 +134,11 @@ def test_event_of_the_events_api_is_read_like_a_core_event(as_list: bool, tmp_pa
     found = read(tmp_path, {"apiVersion": "events.k8s.io/v1", **typed}).all(Event)
 
     assert found == read(tmp_path, core).all(Event)
-    assert [each.times for each in found.values()] == [3]
+    assert [each.occurrences for each in found.values()] == [3]
 
 
 def test_quote_has_no_pod_uid_but_the_whole_name_of_a_volume() -> None:
     uid = "a58219af-a285-492d-a407-08ddf2d3c435"
     message = f"pod web_shop({uid}) lacks pvc-{uid}"
 
-    assert Reported.of("Failed", message).quote == f"pod web_shop lacks pvc-{uid}"
+    assert ReportedMessage.of("Failed", message).quote == f"pod web_shop lacks pvc-{uid}"

@@ -19,7 +19,13 @@ from typing import Any, Final, Literal, Union, get_args, get_origin, get_type_hi
 
 from kschedx.base.published import SHORTENED, published
 from kschedx.base.record import Record
-from kschedx.output.render.json import API_VERSION, MAX_NODE_NAMES, code, count_key, members
+from kschedx.output.render.json import (
+    API_VERSION,
+    MAX_NODE_NAMES,
+    code,
+    count_key,
+    published_fields,
+)
 
 Schema = dict[str, Any]
 
@@ -69,7 +75,7 @@ def _add(kind: type, parts: dict[str, Schema]) -> None:
     parts[kind.__name__] = {}  # a type may refer to itself
     hints, texts = _hints(kind), _docstrings(kind)
     properties: dict[str, Schema] = {}
-    for name, key, marker in members(kind):
+    for name, key, marker in published_fields(kind):
         described = {"description": texts[name]} if name in texts else {}
         if marker == SHORTENED:
             properties[count_key(key)] = {"type": "integer", **described}

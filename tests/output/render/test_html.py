@@ -20,7 +20,12 @@ from kschedx.answers.why import WhyQuestion, why
 from kschedx.cli.main import run
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.output.render.html.card import render_rows
-from kschedx.output.render.html.lanes import LanePeriod, PeriodCollector, _natural_sort_key, lanes
+from kschedx.output.render.html.lanes import (
+    LanePeriod,
+    PeriodCollector,
+    _natural_sort_key,
+    draw_lanes,
+)
 from kschedx.output.render.html.markup import Markup, concatenate, tag
 from kschedx.output.render.html.report import render_html
 from tests.builders import node, pod, setup, snapshot
@@ -165,9 +170,9 @@ def test_timeline_says_that_it_is_not_to_scale() -> None:
 )
 def test_label_of_a_stuck_pod_says_what_it_is_stuck_in(state: str, label: str) -> None:
     pods = PeriodCollector(0)
-    pods.enter("shop/web", LanePeriod("n1", ("shop/web",), state, 0))
+    pods.begin_period("shop/web", LanePeriod("n1", ("shop/web",), state, 0))
 
-    assert label in Parsed(lanes(pods.periods(["shop/web"]), str)).text
+    assert label in Parsed(draw_lanes(pods.periods(["shop/web"]), str)).text
 
 
 def test_adjacent_bars_of_a_pod_share_one_label() -> None:
@@ -177,7 +182,7 @@ def test_adjacent_bars_of_a_pod_share_one_label() -> None:
         LanePeriod("n1", ("shop/web",), "starting", 30),
     ]
 
-    drawn = lanes(spells, str, legend=False)
+    drawn = draw_lanes(spells, str, legend=False)
 
     assert re.findall(r"<span>(.*?)</span>", drawn) == ["report", "web"]
     assert drawn.count("<rect") == 3

@@ -15,7 +15,7 @@ from kschedx.answers.why import WhyQuestion, why
 from kschedx.base.published import Facts, Hidden, NodeNames, published
 from kschedx.base.record import Record
 from kschedx.model.api.release import Release
-from kschedx.output.render.json import document, render_json
+from kschedx.output.render.json import render_json, report_to_dict
 from tests.builders import node, pod, setup, snapshot
 from tests.output.render.json_schema import json_schema
 from tests.output.render.schemas import checked
@@ -71,11 +71,11 @@ VALUES: dict[str, tuple[Any, Any]] = {
 
 @pytest.mark.parametrize(("value", "expected"), VALUES.values(), ids=VALUES.keys())
 def test_values_are_converted_to_json(value: Any, expected: Any) -> None:
-    assert document(Report(part=Part(value)))["part"] == {"value": expected}
+    assert report_to_dict(Report(part=Part(value)))["part"] == {"value": expected}
 
 
 def test_a_report_names_its_kind_and_hides_what_is_internal() -> None:
-    assert document(Report()) == {
+    assert report_to_dict(Report()) == {
         "apiVersion": "kschedx.io/v1",
         "kind": "Report",
         "nodeNameCount": 0,
@@ -87,7 +87,7 @@ def test_a_report_names_its_kind_and_hides_what_is_internal() -> None:
 
 
 def test_long_lists_of_nodes_are_cut_and_counted() -> None:
-    published_report = document(Report(tuple(f"n{number}" for number in range(5000))))
+    published_report = report_to_dict(Report(tuple(f"n{number}" for number in range(5000))))
 
     assert published_report["nodeNameCount"] == 5000
     assert len(published_report["nodeNames"]) == 20
@@ -96,7 +96,7 @@ def test_long_lists_of_nodes_are_cut_and_counted() -> None:
 def test_schema_describes_the_same_fields_as_the_json() -> None:
     schema = json_schema("example", Report)["$defs"]["Report"]
 
-    assert schema["required"] == list(document(Report()))
+    assert schema["required"] == list(report_to_dict(Report()))
     assert schema["properties"]["nodeNameCount"]["description"] == "Some nodes"
     assert schema["properties"]["message"]["description"] == "The answer"
 

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from kschedx.answers.targets import find_named
+from kschedx.answers.targets import find_object_by_name
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
 from kschedx.model.cluster.revisions import TemplateFieldChange
@@ -121,7 +121,7 @@ def test_kind_that_was_not_listed_is_not_blamed_on_rights_alone():
     held = replace(snapshot(), unread=frozenset({"StatefulSet"}))
 
     with pytest.raises(KschedxError, match="listing statefulsets has failed or is forbidden"):
-        find_named(held, find_kind("StatefulSet"), "db", "shop")
+        find_object_by_name(held, find_kind("StatefulSet"), "db", "shop")
 
 
 def test_full_pool_does_not_get_the_lines_that_hold_for_every_full_pool():

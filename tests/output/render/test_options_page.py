@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 import typer
 
-from kschedx.cli.main import COMMANDS, group_for
+from kschedx.cli.main import COMMANDS, command_group_for
 from tests.questions import ask
 
 PAGE = Path(__file__).parents[3] / "docs" / "reference" / "options.md"
@@ -37,7 +37,7 @@ def name_of(row):
 
 @cache
 def command_named(name):
-    command = group_for([name]).commands[name]
+    command = command_group_for([name]).commands[name]
     return command, typer.Context(command, info_name=name)
 
 

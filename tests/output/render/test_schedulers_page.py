@@ -10,7 +10,7 @@ from kschedx.answers.setup import set_up
 from kschedx.changes.scenarios.rollout.description import describe
 from kschedx.changes.scenarios.rollout.policies import Hold, Reserve
 from kschedx.changes.scenarios.rollout.report import RolloutRun
-from kschedx.model.api.release import NEWEST
+from kschedx.model.api.release import NEWEST_MINOR
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.cluster.clock import format_time
 from kschedx.model.cluster.revisions import with_restart_annotation
@@ -33,7 +33,7 @@ START: Final = "<!-- `make generated` writes this table -->\n"
 END: Final = "<!-- end of the table -->\n"
 COLUMNS: Final[tuple[tuple[SchedulerChoice, SchedulingPolicy], ...]] = (
     (SchedulerChoice("legacy"), DEFAULT_POLICY),
-    (SchedulerChoice("kube", version=f"1.{NEWEST}"), DEFAULT_POLICY),
+    (SchedulerChoice("kube", version=f"1.{NEWEST_MINOR}"), DEFAULT_POLICY),
     (SchedulerChoice("legacy"), Hold()),
     (SchedulerChoice("legacy"), Reserve()),
 )

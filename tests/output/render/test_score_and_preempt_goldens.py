@@ -112,8 +112,8 @@ def cluster(name: str) -> Snapshot:
 def test_score_output_equals_the_golden_files(golden: Golden, name: str) -> None:
     report = score(cluster(name), "wanted", None, set_up(SchedulerChoice(version="1.35")))
 
-    golden(f"score/{name}.txt", render_score(report.top(2), Style()))
-    golden(f"score/{name}.json", render_json(report.top(2)))
+    golden(f"score/{name}.txt", render_score(report.with_best_nodes(2), Style()))
+    golden(f"score/{name}.json", render_json(report.with_best_nodes(2)))
 
 
 @pytest.mark.parametrize("name", CLUSTERS)

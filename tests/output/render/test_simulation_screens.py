@@ -9,7 +9,7 @@ import pytest
 from kschedx.answers.drain import DrainPlan, simulate_drain
 from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
 from kschedx.answers.upgrade_list import simulate_all
-from kschedx.output.render.json import document
+from kschedx.output.render.json import report_to_dict
 from kschedx.output.render.text.drain import render_drain
 from kschedx.output.render.text.page import Style
 from kschedx.output.render.text.upgrade import render_upgrade
@@ -64,7 +64,7 @@ def test_answer_for_a_recorded_rollout_keeps_the_form(record: Mapping[str, Any])
 
     _assert_form(lambda style: render_upgrade(report, style))
     assert report.story or report.outcome == "completes"
-    assert contradictions(document(report), render_upgrade(report, Style())) == []
+    assert contradictions(report_to_dict(report), render_upgrade(report, Style())) == []
     assert _names_victims(render_upgrade(report, Style())) == bool(report.worst.evicted)
 
 
@@ -79,7 +79,7 @@ def test_answer_for_a_recorded_drain_keeps_the_form(record: Mapping[str, Any]) -
 
     _assert_form(lambda style: render_drain(report, style))
     assert report.story
-    assert contradictions(document(report), render_drain(report, Style())) == []
+    assert contradictions(report_to_dict(report), render_drain(report, Style())) == []
     assert _names_victims(render_drain(report, Style())) == bool(report.worst.preempted)
 
 

@@ -3,7 +3,7 @@
 import pytest
 from rich.text import Text
 
-from kschedx.output.render.text.page import Page, Style, table
+from kschedx.output.render.text.page import Page, Style, new_table
 from tests.questions import QUESTIONS, ask
 from tests.screens import Screen
 
@@ -50,7 +50,7 @@ def test_escape_codes_in_names_are_replaced() -> None:
 
 @pytest.mark.parametrize("text", ["[bold]x[/bold]", ":smile:", "[link=http://x]y[/link]", "a\\[b"])
 def test_text_is_not_interpreted_as_markup(text: str) -> None:
-    made = table(["name"])
+    made = new_table(["name"])
     made.show_header = False
     made.add_row(text)
     page = Page(Style())
@@ -66,20 +66,20 @@ def test_ascii_only_style_replaces_other_characters() -> None:
 
 def test_heading_is_printed_once_for_several_paragraphs() -> None:
     page = Page(Style())
-    page.block([("Drift", "one"), ("Drift", "two"), ("Note", "three")])
+    page.paragraphs_after_gap([("Drift", "one"), ("Drift", "two"), ("Note", "three")])
 
     assert page.text() == "\nDrift  one\n       two\nNote   three\n"
 
 
 def test_block_without_paragraphs_is_omitted() -> None:
     page = Page(Style())
-    page.block([])
+    page.paragraphs_after_gap([])
 
     assert page.text() == ""
 
 
 def test_table_fits_only_within_the_width_minus_the_indent() -> None:
-    made = table(["a", "b"])
+    made = new_table(["a", "b"])
     made.add_row("x" * 40, "y" * 50)
 
     assert Page(Style(width=94)).fits(made, indent=0)
@@ -89,7 +89,7 @@ def test_table_fits_only_within_the_width_minus_the_indent() -> None:
 @pytest.mark.parametrize("width", range(60, 121, 4))
 def test_tables_and_paragraphs_do_not_break_a_name(width: int) -> None:
     name = "ip-10-142-134-155.eu-central-1.compute.internal"
-    rows = table(["nodes", "blocked by", "which"])
+    rows = new_table(["nodes", "blocked by", "which"])
     rows.add_row("2", "untolerated taint dedicated=data:NoSchedule and more", f"{name}, {name}")
     page = Page(Style(width=width))
 

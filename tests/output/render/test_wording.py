@@ -2,7 +2,7 @@
 
 import pytest
 
-from kschedx.diagnosis.explain.diagnoses.neighbours.scope import with_labels
+from kschedx.diagnosis.explain.diagnoses.neighbours.scope import describe_selected_labels
 from kschedx.model.api.selectors import DOES_NOT_EXIST, EVERYTHING, EXISTS, Requirement, Selector
 from tests.questions import QUESTIONS, ask
 from tests.screens import Screen
@@ -25,7 +25,7 @@ def said(*arguments: str) -> str:
     ],
 )
 def test_selector_continues_the_words_a_pod(selector: Selector, words: str) -> None:
-    assert with_labels(selector) == words
+    assert describe_selected_labels(selector) == words
 
 
 @pytest.mark.parametrize("target", ["web/front-7f6d9b8c5d-k4c9d", "deploy/web/front"])

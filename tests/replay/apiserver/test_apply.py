@@ -15,12 +15,12 @@ from kschedx.base.record import replace
 from kschedx.model.api.quantity import canonical_quantity
 from kschedx.model.api.release import Release
 from kschedx.model.api.schema import Schema
-from kschedx.model.api.workloads.workload import CHANGED_FIELDS
-from kschedx.model.snapshot.admission.unread_fields import OF_WRITTEN_TEMPLATES
+from kschedx.model.api.workloads.workload import CHANGED_FIELDS_ANNOTATION
+from kschedx.model.snapshot.admission.unread_fields import ADDED_TEMPLATE_ANNOTATIONS
 from kschedx.model.snapshot.files.load import apply_server_defaults
-from kschedx.replay.apiserver.apply import Method
+from kschedx.replay.apiserver.apply import WriteMethod
 from kschedx.replay.apiserver.merge import merge_manifest
-from kschedx.replay.apiserver.named import Named
+from kschedx.replay.apiserver.named import RequestedObject
 from kschedx.replay.apiserver.server import Server
 from tests.replay.apiserver.single_objects import only, snapshot_of
 
@@ -38,7 +38,7 @@ def spec_of(item: Any) -> Any:
 def _stored(value: dict[str, Any]) -> dict[str, Any]:
     for name in {"requests", "limits"} & value.keys():
         value[name] = {key: canonical_quantity(quantity) for key, quantity in value[name].items()}
-    own = CHANGED_FIELDS, *OF_WRITTEN_TEMPLATES
+    own = CHANGED_FIELDS_ANNOTATION, *ADDED_TEMPLATE_ANNOTATIONS
     return {k: part for k, part in value.items() if part != {} and k not in own}
 
 
@@ -53,9 +53,9 @@ def test_apply_gives_the_same_object_as_kubectl(how: str) -> None:
         today = apply_server_defaults(snapshot_of(case["live"]), release)
         before, real = only(today), only(apply_server_defaults(snapshot_of(case["after"]), release))
 
-        named = replace(Named.of(before), manifest=case["new"])
+        named = replace(RequestedObject.of(before), manifest=case["new"])
 
-        after = Server(today, release).apply(named, Method()).new
+        after = Server(today, release).apply(named, WriteMethod()).new
 
         rolls = case["live"]["spec"]["template"] != case["after"]["spec"]["template"]
         foreseen = after.spec.template != before.spec.template

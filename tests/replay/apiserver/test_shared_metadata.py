@@ -5,8 +5,8 @@ import pytest
 from kschedx.base.record import replace
 from kschedx.model.api.release import Release
 from kschedx.model.ecosystem.deploy_tools import ARGO_CD, HELM, KUBECTL
-from kschedx.replay.apiserver.apply import Method
-from kschedx.replay.apiserver.named import Named
+from kschedx.replay.apiserver.apply import WriteMethod
+from kschedx.replay.apiserver.named import RequestedObject
 from kschedx.replay.apiserver.server import Server
 from tests.replay.apiserver.single_objects import only, snapshot_of
 
@@ -39,11 +39,11 @@ STORED = claim(
 )
 def test_an_apply_removes_only_its_own_keys(tool, server_side, labels, own_annotations):
     cluster = snapshot_of(STORED)
-    named = replace(Named.of(only(cluster)), manifest=claim())
+    named = replace(RequestedObject.of(only(cluster)), manifest=claim())
     last = claim(labels={"own": "1"}, annotations=own_annotations)
 
     write = Server(cluster, Release()).apply(
-        named, Method(tool=tool, server_side=server_side), last
+        named, WriteMethod(tool=tool, server_side=server_side), last
     )
 
     assert write.new.labels == labels

@@ -2,10 +2,10 @@
 
 import pytest
 
-from kschedx.model.api.release import NEWEST, OLDEST
+from kschedx.model.api.release import NEWEST_MINOR, OLDEST_MINOR
 from kschedx.replay.apiserver.broken_rules import broken_rules
 from kschedx.replay.apiserver.fields import SchemaCheck
-from kschedx.replay.apiserver.rule_table import OF_EVERY_OBJECT, RULES
+from kschedx.replay.apiserver.rule_table import METADATA_RULES, RULES
 from kschedx.replay.apiserver.write import schema_in
 from tests.case_files import FIXTURES
 from tests.judges.slips import compare, deployed
@@ -21,11 +21,11 @@ def recorded():
 
 
 def test_every_slip_is_recorded_for_every_release(recorded):
-    assert recorded["releases"] == list(range(OLDEST, NEWEST + 1))
+    assert recorded["releases"] == list(range(OLDEST_MINOR, NEWEST_MINOR + 1))
     assert recorded["refused"].keys() == cases().keys()
 
 
-@pytest.mark.parametrize("minor", [OLDEST, 32, 33, 34, 35, NEWEST])
+@pytest.mark.parametrize("minor", [OLDEST_MINOR, 32, 33, 34, 35, NEWEST_MINOR])
 def test_no_slip_is_falsely_refused_and_few_are_missed(recorded, minor):
     false, missed, refused = compare.compare(recorded, minor)
 
@@ -46,10 +46,10 @@ def test_a_real_server_has_confirmed_each_row_of_the_table(recorded):
     for name, minors in recorded["refused"].items():
         item = cases()[name]
         for minor in minors[:1] + minors[1:][-1:]:
-            if not SchemaCheck(item, schema_in(item)).wrong:
+            if not SchemaCheck(item, schema_in(item)).wrong_types:
                 confirmed |= {id(rule) for rule, _ in broken_rules(item, schema_in(item), minor)}
 
-    rows = [("", rule) for rule in OF_EVERY_OBJECT]
+    rows = [("", rule) for rule in METADATA_RULES]
     rows += [(name, rule) for name, rules in RULES.items() for rule in rules]
     assert [row for row in rows if id(row[1]) not in confirmed] == []
 

@@ -6,7 +6,7 @@ import shlex
 
 import pytest
 
-from kschedx.advice.kubectl.shell import with_options
+from kschedx.advice.kubectl.shell import with_cluster_options
 from kschedx.cli.main import run
 from kschedx.model.ecosystem import clouds
 from kschedx.model.snapshot.live.access import ClusterAccess
@@ -499,7 +499,9 @@ def test_larger_nodes_get_a_new_pool(nodes, groups, command, why):
 def test_management_cluster_does_not_get_the_context_of_the_question():
     line = f"{MANAGEMENT} scale x && kubectl get nodes"
 
-    assert with_options(line, [("--context", "prod")]) == line.replace("get", "--context=prod get")
+    assert with_cluster_options(line, [("--context", "prod")]) == line.replace(
+        "get", "--context=prod get"
+    )
 
 
 def new_pool(why, nodes, groups=(), *, cpu="3", resources=(), **spec):

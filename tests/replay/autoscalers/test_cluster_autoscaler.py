@@ -8,7 +8,7 @@ import msgspec
 import pytest
 
 from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
-from kschedx.model.api.cluster_autoscaler import STATUS_MAP
+from kschedx.model.api.cluster_autoscaler import STATUS_CONFIG_MAP
 from kschedx.model.api.core import ConfigMap
 from kschedx.model.api.event import Event
 from kschedx.model.api.node import Node
@@ -23,7 +23,7 @@ ZONE = "topology.kubernetes.io/zone"
 
 def status(*groups: Mapping[str, Any]) -> ConfigMap:
     data = {"status": json.dumps({"nodeGroups": groups, "autoscalerStatus": "Running"})}
-    metadata = {"name": STATUS_MAP, "namespace": "kube-system"}
+    metadata = {"name": STATUS_CONFIG_MAP, "namespace": "kube-system"}
     return msgspec.convert({"metadata": metadata, "data": data}, ConfigMap)
 
 
@@ -167,7 +167,7 @@ def test_group_without_nodes_has_the_taint_that_events_name_after_it(value, adds
 
     found = NodeGroupAnswers(cluster(*objects), KubeScheduler(RELEASE)).answer(waiting)
 
-    assert found.adds is adds
+    assert found.adds_node is adds
 
 
 def test_group_that_the_pod_selects_is_the_one_whose_reason_is_told() -> None:

@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.diagnosis.explain.autoscaling.reasons import _WORDS, in_words
-from kschedx.replay.autoscalers.karpenter.compatibility import clash
+from kschedx.diagnosis.explain.autoscaling.reasons import _WORDS, describe_reason
+from kschedx.replay.autoscalers.karpenter.compatibility import find_clashes
 from kschedx.replay.autoscalers.karpenter.reasons import _labels
 from kschedx.replay.autoscalers.karpenter.requirements import (
     KarpenterRequirement,
@@ -28,10 +28,13 @@ OFFERED = {
 
 @pytest.mark.parametrize("text", OFFERED)
 def test_reason_names_the_label_that_the_node_pool_cannot_provide(text: str) -> None:
-    reason = clash({"k": OFFERED[text]}, {"k": exact_requirement("k", "x")})
+    reason = find_clashes({"k": OFFERED[text]}, {"k": exact_requirement("k", "x")})
 
     assert reason is not None
-    assert in_words(_labels(reason)) == f"the pod requires k in (x), but the NodePool has {text}"
+    assert (
+        describe_reason(_labels(reason))
+        == f"the pod requires k in (x), but the NodePool has {text}"
+    )
 
 
 def test_every_kind_of_reason_has_words() -> None:

@@ -16,7 +16,6 @@ from kschedx.replay.engine.causes.evictions import (
     SystemPod,
 )
 from kschedx.replay.engine.causes.queues import (
-    BeyondDeserved,
     ClusterFull,
     ClusterOvercommitted,
     GroupIncomplete,
@@ -27,6 +26,7 @@ from kschedx.replay.engine.causes.queues import (
     QueueMissing,
     QueueNotOpen,
     QueueOverused,
+    QueueShareExceeded,
     QueueShortage,
     RoomNotFreeYet,
     TooFewPods,
@@ -62,12 +62,12 @@ GROUP_CASES: Final[list[tuple[Cause, str, str]]] = [
         "cluster overcommitted",
     ),
     (
-        BeyondDeserved("q", (GPU,)),
+        QueueShareExceeded("q", (GPU,)),
         "queue q deserves 40 nvidia.com/gpu and 38 are taken; the pod asks 8",
         "beyond deserved",
     ),
     (
-        BeyondDeserved("q", (GPU,), at_most=True),
+        QueueShareExceeded("q", (GPU,), at_most=True),
         "queue q may use 40 nvidia.com/gpu and 38 are taken; the pod asks 8",
         "beyond deserved",
     ),
@@ -130,7 +130,7 @@ GROUP_CAUSES: Final = frozenset(type(cause) for cause, *_ in GROUP_CASES)
 """kube-scheduler has no such causes."""
 
 EVICTIONS_HELP_GROUPS: Final = (
-    BeyondDeserved,
+    QueueShareExceeded,
     ClusterFull,
     GroupIncomplete,
     OtherMemberFailed,

@@ -34,8 +34,8 @@ from kschedx.replay.engine.causes.legacy import LabelNotAsInPolicy, ServiceElsew
 from kschedx.replay.engine.causes.neighbours import (
     AffinityLabelMissing,
     AffinityUnreadable,
-    NoPodToBeNear,
-    PodToBeApartFrom,
+    PodAffinityNotMet,
+    PodAntiAffinityConflict,
     RepelledByPod,
     SkewTooLarge,
     SpreadLabelMissing,
@@ -44,11 +44,11 @@ from kschedx.replay.engine.causes.never_tried import SchedulerNotServed, Schedul
 from kschedx.replay.engine.causes.placement import (
     AffinityTermsConflict,
     EnforcedAffinityMismatch,
+    ExcludedByPreFilter,
     FailedRequirement,
     FeatureNotDeclared,
     NodeAffinityMismatch,
     NodeCordoned,
-    NodesNotSatisfying,
     OtherNodeNamed,
     UntoleratedTaint,
 )
@@ -143,7 +143,7 @@ CASES = [
         "affinity terms conflict",
     ),
     says(
-        NodesNotSatisfying(("NodeAffinity", "NodeName")),
+        ExcludedByPreFilter(("NodeAffinity", "NodeName")),
         "excluded by NodeAffinity and NodeName before the scheduler checks any node",
         "excluded by NodeAffinity and NodeName",
         "",
@@ -224,12 +224,12 @@ CASES = [
         "",
     ),
     says(
-        NoPodToBeNear("zone", "b", "app=db", "namespace prod", terms=1, elsewhere=True),
+        PodAffinityNotMet("zone", "b", "app=db", "namespace prod", terms=1, elsewhere=True),
         "no pod in zone b matches app=db in namespace prod",
         "no pod matches its affinity by zone",
     ),
     says(
-        NoPodToBeNear("zone", "b", "app=db", "namespace prod", terms=2, elsewhere=False),
+        PodAffinityNotMet("zone", "b", "app=db", "namespace prod", terms=2, elsewhere=False),
         (
             "no pod in zone b matches app=db in namespace prod and all 2 affinity terms, "
             "nor in any other domain"
@@ -237,7 +237,7 @@ CASES = [
         "no pod matches its affinity by zone",
     ),
     says(
-        PodToBeApartFrom("zone", "b", "app=db", "prod/a", 3),
+        PodAntiAffinityConflict("zone", "b", "app=db", "prod/a", 3),
         "zone b has pod/prod/a and 2 more; the pod's anti-affinity excludes app=db",
         "pod anti-affinity by zone",
     ),
@@ -475,7 +475,7 @@ EVICTIONS_HELP = {
     ClaimInUse,
     VolumeLimitReached,
     DriverNotInstalled,
-    PodToBeApartFrom,
+    PodAntiAffinityConflict,
     RepelledByPod,
     SkewTooLarge,
     ServiceElsewhere,

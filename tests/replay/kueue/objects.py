@@ -3,7 +3,7 @@
 import json
 from typing import Any
 
-from kschedx.model.api.optional import KUEUE_MAP
+from kschedx.model.api.optional import KUEUE_CONFIG_MAP
 from kschedx.model.snapshot.kueue_settings import KUEUE_FILE
 from kschedx.replay.kueue.replay import replay_admission
 from kschedx.replay.kueue.results import AdmissionReplay
@@ -47,7 +47,7 @@ def running(name: str, queue: str, cpu: int, *, ready: bool = True) -> Json:
 
 
 def settings(text: str = "{}") -> Json:
-    metadata = {"name": KUEUE_MAP, "namespace": "kueue-system"}
+    metadata = {"name": KUEUE_CONFIG_MAP, "namespace": "kueue-system"}
     return {
         "apiVersion": "v1",
         "kind": "ConfigMap",

@@ -88,7 +88,7 @@ def test_accounts_tell_who_holds_borrows_and_lends() -> None:
 def test_preemptor_is_admitted_once_its_victims_have_left() -> None:
     preempting = queue("q", 4, preemption={"withinClusterQueue": "LowerPriority"})
     result = replay(flavor(), *preempting, running("x", "q", 4), waiting("a", "q", 1, priority=1))
-    (later,) = result.later(6)
+    (later,) = result.later_rounds(6)
 
     assert result.workloads["default/x"].eviction.by == "default/a"
     assert later.workloads["default/a"].state is AdmissionState.ADMITTED

@@ -3,7 +3,11 @@
 import pytest
 
 from kschedx.replay.simulate.controllers.argo_rollouts.counts import canary_counts
-from kschedx.replay.simulate.controllers.argo_rollouts.state import SetSize, SyncState, UpdateState
+from kschedx.replay.simulate.controllers.argo_rollouts.state import (
+    ObservedRollout,
+    ReplicaSetCounts,
+    UpdateState,
+)
 from kschedx.replay.simulate.controllers.argo_rollouts.sync import Sync
 from tests.replay.simulate.argo_clusters import ROUTED, canary, rollout
 from tests.replay.simulate.clusters import cluster, workload
@@ -13,8 +17,8 @@ def moment_of(strategy, replicas, new, stable, older=0, **state):
     """`new` and `stable` are the (replicas, available pods) of these ReplicaSets."""
     item = workload(cluster(rollout(strategy, "1", replicas=replicas)), "web")
     sizes = {"older": (older, older), "old": stable, "new": new}
-    sets = tuple(SetSize(name, *size, size[0]) for name, size in sizes.items())
-    return SyncState(
+    sets = tuple(ReplicaSetCounts(name, *size, size[0]) for name, size in sizes.items())
+    return ObservedRollout(
         item, UpdateState(**{"stable": "old", "current": "new", **state}), sets, sets[-1]
     )
 

@@ -7,7 +7,7 @@ import shlex
 
 import pytest
 
-from kschedx.model.api.json_patch import patched
+from kschedx.model.api.json_patch import patched_document
 from tests.advice.kubectl import operations_of
 from tests.form import form_faults
 from tests.questions import ask
@@ -63,7 +63,7 @@ def after_command(objects, printed):
     _, verb, target, *_ = words = shlex.split(printed.splitlines()[-1])
     assert verb == "patch"
     return [
-        patched(each, operations_of(words))
+        patched_document(each, operations_of(words))
         if f"{each['kind'].lower()}/{each['metadata']['name']}" == target
         else each
         for each in objects

@@ -11,8 +11,8 @@ from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.problems.pod_incident import PodIncident
-from kschedx.advice.trials.outcomes import Outcomes
-from kschedx.base.overlay import MAX_COPIED
+from kschedx.advice.trials.outcomes import OutcomeSimulator
+from kschedx.base.overlay import MAX_SIZE_TO_COPY
 from kschedx.model.api.quantity import CPU, scheduler_amount
 from tests.questions import ask
 from tests.replay.simulate.clusters import budget, deployment, node
@@ -40,7 +40,7 @@ def own_nodes_only(item):
 
 def lines_for_fixes(path, monkeypatch):
     """Ask a question, and count the lines that run when each shown fix is simulated again."""
-    fixes, tested = {}, Outcomes.tested
+    fixes, tested = {}, OutcomeSimulator.tested
 
     def record(outcomes, fix, pod, *more):
         fixes[fix.codes] = outcomes, fix.edits, pod
@@ -51,7 +51,7 @@ def lines_for_fixes(path, monkeypatch):
 
     with monkeypatch.context() as patch:
         patch.setattr(PodIncident, "tested", record_of_remedy)
-        patch.setattr(Outcomes, "tested", record)
+        patch.setattr(OutcomeSimulator, "tested", record)
         for options in ([], ["--no-autoscaler", "--all-fixes"]):
             ask("why", "deploy/prod/payments", "-f", str(path), "--complete", *options)
     outcomes, _, pod = fixes[(AddNode.code,)]
@@ -82,7 +82,7 @@ def count_lines(function, *arguments):
 @pytest.mark.parametrize("karpenter", [True, False], ids=["karpenter", "cluster-autoscaler"])
 def test_more_bystanders_add_no_work_to_a_fix(tmp_path, monkeypatch, karpenter):
     path, lines = tmp_path / "cluster.json", []
-    for nodes in (MAX_COPIED + 1, MAX_COPIED + 1 + MORE):
+    for nodes in (MAX_SIZE_TO_COPY + 1, MAX_SIZE_TO_COPY + 1 + MORE):
         own = platform.cluster(nodes=platform.MIN_NODES, karpenter=karpenter)
         write_list(path, [*map(own_nodes_only, own), *bystanders(nodes)])
         lines.append(lines_for_fixes(path, monkeypatch))

@@ -106,7 +106,7 @@ def test_daemonset_is_not_simulated_on_every_node(limits: Raw) -> None:
 
     assert certain
     assert whole.complete
-    assert len(short.old) > len(NAMES) / 2
+    assert len(short.old_pods) > len(NAMES) / 2
 
 
 @pytest.mark.parametrize(

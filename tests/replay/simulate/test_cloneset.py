@@ -17,7 +17,7 @@ from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.changes.scenarios.rollout.change import with_image, with_replicas, with_requests
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.kruise import REPLACES_EARLY_LABEL
-from kschedx.replay.simulate.controllers.cloneset import CountedPod, count_updates, plan_of
+from kschedx.replay.simulate.controllers.cloneset import CountedPod, count_updates, plan_sync
 from tests.replay.simulate.clusters import (
     choice,
     cluster,
@@ -159,7 +159,7 @@ PLANS = [
 
 @pytest.mark.parametrize(("numbers", "settings", "pods", "expected"), PLANS)
 def test_plan_has_upstreams_figures(numbers, settings, pods, expected):
-    plan = plan_of(sized(*numbers, **settings), counted(pods))
+    plan = plan_sync(sized(*numbers, **settings), counted(pods))
 
     # Upstream fills in a limit only where it is used.
     used = {
@@ -197,7 +197,7 @@ UPDATES = [
 
 @pytest.mark.parametrize(("numbers", "pods", "expected"), UPDATES)
 def test_number_of_updates_has_upstreams_figures(numbers, pods, expected):
-    assert count_updates(plan_of(sized(*numbers), counted(pods)), counted(pods)) == expected
+    assert count_updates(plan_sync(sized(*numbers), counted(pods)), counted(pods)) == expected
 
 
 @pytest.mark.parametrize(
@@ -272,7 +272,7 @@ def test_pod_without_a_node_is_replaced_first():
 def test_partition_and_pause_hold_old_pods(strategy, old, reason):
     rollout = rolled(cluster(NODES, clone_set("1", "n1", "n1", "n2", **strategy)))
 
-    assert (len(rollout.pods), len(rollout.old), rollout.held_by) == (3, old, reason)
+    assert (len(rollout.pods), len(rollout.old_pods), rollout.held_by) == (3, old, reason)
 
 
 def test_update_in_place_keeps_names_and_nodes_while_a_pod_waits_for_room():

@@ -85,7 +85,7 @@ def test_cached_decisions_equal_those_of_the_scheduler_of_1_11(snapshot: Snapsho
     control_plane.decisions = Checked(control_plane.scheduler)
     steps = [with_restart_annotation(workload(snapshot, "web"))]
 
-    for choices in (Choices(), Choices(last=True)):
+    for choices in (Choices(), Choices(takes_last_option=True)):
         Rollout(control_plane, snapshot, steps, TIMING).simulate(choices)
 
     assert control_plane.decisions.compared > 0
@@ -118,7 +118,7 @@ def test_pods_that_fail_together_end_as_if_each_was_tried(
 
     def runs() -> Iterator[object]:
         rollout = Rollout(ControlPlane(KubeScheduler(release), release), snapshot, steps, TIMING)
-        for choices in (Choices(), Choices(last=True)):
+        for choices in (Choices(), Choices(takes_last_option=True)):
             events = rollout.simulate(choices).events
             yield choices, [(e.at, e.code, e.pod.key, e.node, _facts(e)) for e in events]
 

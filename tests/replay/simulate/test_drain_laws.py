@@ -81,8 +81,8 @@ def test_no_eviction_breaks_a_budget(snapshot: Snapshot, how: NodeReplacement | 
             ready[event.pod.uid] = event.pod.pod
         if event.code != "deleted" or ready.pop(event.pod.uid, None) is None:
             continue
-        for key in world.initial.budgets.of(event.pod.pod):
-            covered = sum(key in world.initial.budgets.of(pod) for pod in ready.values())
+        for key in world.initial.budgets.covering(event.pod.pod):
+            covered = sum(key in world.initial.budgets.covering(pod) for pod in ready.values())
             spec = snapshot.all(PodDisruptionBudget)[key].spec
             size = len(world.initial.covered_keys(key))
             evictions.append((event, covered, budget_health(spec, covered, size).desired))

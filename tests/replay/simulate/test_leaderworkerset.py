@@ -76,13 +76,13 @@ def test_group_that_half_fits_keeps_what_it_got():
     rollout = rolled(held)
 
     assert (places(rollout)["web-2"], places(rollout)["web-2-1"]) == ("n5", "")
-    assert (len(rollout.old), rollout.succeeds) == (4, False)
+    assert (len(rollout.old_pods), rollout.succeeds) == (4, False)
 
 
 def test_partition_keeps_the_lower_groups():
     rollout = rolled(cluster(nodes(4), leader_worker_set("3", *GROUPS, partition=1)))
 
-    assert [live.pod.name for live in rollout.old] == ["web-0", "web-0-1"]
+    assert [live.pod.name for live in rollout.old_pods] == ["web-0", "web-0-1"]
     assert rollout.held_by == "partition 1 keeps groups below 1 at the old revision"
 
 
@@ -137,7 +137,7 @@ def test_refused_surge_leader_keeps_the_old_leaders():
     held = cluster(nodes(6), quota, leader_worker_set("3", *GROUPS, maxSurge=1, maxUnavailable=1))
     rollout = rolled(held, gates={"MaxUnavailableStatefulSet": True})
 
-    assert (steps_of(rollout, "deleted"), len(rollout.old)) == ([], 4)
+    assert (steps_of(rollout, "deleted"), len(rollout.old_pods)) == ([], 4)
 
 
 @pytest.mark.parametrize(("count", "is_certain"), [(6, False), (10, True)])

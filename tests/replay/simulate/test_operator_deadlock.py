@@ -6,7 +6,7 @@ from kschedx.model.ecosystem.operators import OWNER_KINDS
 from kschedx.model.ecosystem.pod_replacement import REPLACEMENTS, PodReplacement, Role, StuckPod
 from kschedx.output.render.text.page import PIPE_WIDTH, Style
 from kschedx.output.render.text.upgrade import render_upgrade
-from kschedx.replay.simulate.named_pods import named_pods, replacement_for
+from kschedx.replay.simulate.named_pods import derive_operator_workloads, replacement_for
 from tests.form import form_faults
 from tests.replay.simulate import operators
 from tests.replay.simulate.clusters import cluster, deployment, node
@@ -45,7 +45,11 @@ def test_waiting_pod_blocks_the_operator_and_each_fix_completes(case):
 
 
 def test_every_operator_has_a_case():
-    tested = [replacement_for(item) for case in CASES for item in named_pods(cluster(case.objects))]
+    tested = [
+        replacement_for(item)
+        for case in CASES
+        for item in derive_operator_workloads(cluster(case.objects))
+    ]
     assert [key for key, row in REPLACEMENTS.items() if row not in tested] == []
 
 
@@ -64,4 +68,4 @@ def test_new_operator_is_one_row_and_one_case(monkeypatch):
 def test_snapshots_keep_the_fields_that_rows_read():
     for key, row in REPLACEMENTS.items():
         paths = {row.max_unavailable_path, row.max_surge_path, row.hold.path if row.hold else ""}
-        assert [path for path in paths if path and path not in OWNER_KINDS[key].settings] == []
+        assert [path for path in paths if path and path not in OWNER_KINDS[key].extra_fields] == []

@@ -14,8 +14,8 @@ from kschedx.answers.upgrade_list import simulate_all
 from kschedx.base.record import replace
 from kschedx.model.cluster.revisions import with_restart_annotation
 from kschedx.model.ecosystem.pod_replacement import GUARDS_ANNOTATION, REPLACEMENTS, Guard
-from kschedx.replay.simulate.controllers.ordered import creates_allowed
-from kschedx.replay.simulate.named_pods import named_pods
+from kschedx.replay.simulate.controllers.ordered import max_pods_to_add
+from kschedx.replay.simulate.named_pods import derive_operator_workloads
 from tests.replay.simulate.clusters import choice, cluster, node, options, pod, rolled
 from tests.replay.simulate.operators import (
     ECK,
@@ -84,7 +84,7 @@ def search(sets, budget=1, health="green", off=""):
 
 def continued(objects):
     snapshot = cluster(objects)
-    return simulate_upgrade(snapshot, named_pods(snapshot), choice(), options())
+    return simulate_upgrade(snapshot, derive_operator_workloads(snapshot), choice(), options())
 
 
 @pytest.fixture
@@ -276,15 +276,17 @@ def test_eck_waits_for_no_ready_pod_for_a_new_version_with_two_masters():
     [(-1, 5, 6, 6), (0, 5, 5, 0), (1, 5, 5, 1), (2, 5, 5, 2), (2, 3, 5, 4), (6, 10, 5, 1)],
 )
 def test_eck_adds_pods_up_to_the_surge(surge, actual, wanted, allowed):
-    assert creates_allowed(surge, actual, wanted) == allowed
+    assert max_pods_to_add(surge, actual, wanted) == allowed
 
 
 @pytest.mark.parametrize(("budget", "peak"), [({}, 8), ({"maxSurge": 1}, 6), ({"maxSurge": 0}, 5)])
 def test_eck_moves_pods_between_node_sets_within_its_budget(budget, peak):
     sets = eck("x", "1", *["n1"] * 4, node_set="a") + eck("x", "1", "n1", node_set="b")
     snapshot = cluster(BIG, sets, elasticsearch(**budget))
-    (item,) = named_pods(snapshot)
-    run = rolled(snapshot, item.with_set_size("x-es-a", 1).with_set_size("x-es-b", 4))
+    (item,) = derive_operator_workloads(snapshot)
+    run = rolled(
+        snapshot, item.with_stateful_set_size("x-es-a", 1).with_stateful_set_size("x-es-b", 4)
+    )
     counts = [5]
     for event in run.events:
         counts.append(counts[-1] + {"created": 1, "deleted": -1}.get(event.code, 0))
@@ -360,7 +362,7 @@ def test_strimzi_resizes_in_place_where_the_node_has_room():
 
 def test_every_order_of_the_replicas_begins_once():
     snapshot = cluster(BIG, cloudnative_pg("x", "1", *THREE, "n1"))
-    new = with_restart_annotation(*named_pods(snapshot))
+    new = with_restart_annotation(*derive_operator_workloads(snapshot))
     runs = [
         rolled(snapshot, new, choices=each) for each in rolled(snapshot, new).choices.alternatives()
     ]
@@ -379,7 +381,7 @@ def test_supervised_primary_holds_the_rollout():
 
 def test_cloudnative_pg_replaces_no_pod_for_a_priority_class():
     snapshot = cluster(BIG, cloudnative_pg("x", "1", *THREE))
-    (item,) = named_pods(snapshot)
+    (item,) = derive_operator_workloads(snapshot)
     spec = replace(item.template.spec, priority_class_name="system-node-critical")
     run = rolled(snapshot, item.with_template(replace(item.template, spec=spec)))
     assert (run.complete, list(run.events)) == (True, [])
@@ -417,7 +419,7 @@ def test_each_pod_keeps_its_size_role_and_claims():
     claim["metadata"]["annotations"] = {"pv.kubernetes.io/bind-completed": "yes"}
     volume = {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": "v"}}
     snapshot = cluster(BIG, pods, claim, volume)
-    (item,) = named_pods(snapshot)
+    (item,) = derive_operator_workloads(snapshot)
     spec = replace(item.template.spec, node_selector={"kubernetes.io/hostname": "n1"})
     run = rolled(snapshot, item.with_template(replace(item.template, spec=spec)))
     assert run.complete

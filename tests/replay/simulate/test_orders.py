@@ -103,10 +103,10 @@ def test_a_run_that_never_settles_is_not_checked() -> None:
 
 
 def test_choices_follow_the_given_prefix_and_then_a_fixed_default() -> None:
-    choices = Choices(fixed=(1,), last=True)
+    choices = Choices(preset=(1,), takes_last_option=True)
 
     assert [choices.choose(3) for _ in range(2)] == [1, 2]
-    assert (choices.made, choices.options) == ([1, 2], [3, 3])
+    assert (choices.made, choices.option_counts) == ([1, 2], [3, 3])
 
 
 def test_equal_waiting_pods_are_tried_in_different_orders() -> None:

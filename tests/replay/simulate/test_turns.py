@@ -37,7 +37,7 @@ def _web(*strangers: Raw) -> Snapshot:
 def test_worst_order_first_deletes_the_pod_whose_capacity_a_pending_pod_can_use() -> None:
     snapshot = _web(pod("picky", "3", **PICKY))
 
-    worst, best = _played(snapshot, Choices()), _played(snapshot, Choices(last=True))
+    worst, best = _played(snapshot, Choices()), _played(snapshot, Choices(takes_last_option=True))
 
     assert _first_deleted(worst) == "default/web-old-1"
     assert _first_deleted(best) == "default/web-old-0"
@@ -76,7 +76,7 @@ def test_lower_uid_is_deleted_first_among_pods_of_nearly_equal_age() -> None:
     nodes = [node("n1"), node("n2"), node("n3")]
     snapshot = cluster(nodes, parts, late)
 
-    rollout = _played(snapshot, Choices(last=True))
+    rollout = _played(snapshot, Choices(takes_last_option=True))
 
     assert _first_deleted(rollout) == "default/web-old-1"
 
@@ -85,7 +85,7 @@ def test_a_daemon_set_begins_on_the_node_that_a_waiting_pod_can_use() -> None:
     nodes = [node("n1"), node("n2"), node("n3")]
     snapshot = cluster(nodes, daemon_set("web", "3", "n1", "n2", "n3"), pod("picky", "3", **PICKY))
 
-    worst, best = _played(snapshot, Choices()), _played(snapshot, Choices(last=True))
+    worst, best = _played(snapshot, Choices()), _played(snapshot, Choices(takes_last_option=True))
 
     assert _first_deleted(worst) == "default/web-n2"
     assert _first_deleted(best) == "default/web-n1"

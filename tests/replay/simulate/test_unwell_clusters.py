@@ -400,7 +400,7 @@ def test_broken_autoscaler_adds_no_node(crashes: bool) -> None:
     report, drained = upgrade(snapshot), drain(snapshot, "n2")
 
     assert report.outcome == ("deadlock" if crashes else "completes")
-    assert bool(drained.worst.losing) is crashes
+    assert bool(drained.worst.workloads_losing_pods) is crashes
     assert ("crashing" in text(report), "crashing" in text(drained)) == (crashes, crashes)
 
 

@@ -14,8 +14,8 @@ from typing import Final, cast
 from kschedx.advice.edits.autoscaler import AddNodeGroup, NodeGroupEdit, RaiseGroupMaximum
 from kschedx.advice.edits.edit import Edits, apply_all
 from kschedx.advice.remedies.new_nodes.models import node_copy_edits
-from kschedx.advice.trials.amounts import least
-from kschedx.advice.trials.outcomes import Outcomes
+from kschedx.advice.trials.amounts import minimize_amounts
+from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.base.record import Record, replace
 from kschedx.model.api.cluster_autoscaler import NodeGroupStatus
 from kschedx.model.api.node import Node
@@ -25,8 +25,8 @@ from kschedx.model.cluster.placement import ZONE
 from kschedx.model.cluster.pools import pools_of
 from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.cluster.views import ClusterView
-from kschedx.model.ecosystem.node_groups import CLUSTER_AUTOSCALER, GKE_POOL, OWN_LABEL
-from kschedx.model.snapshot.group_members import Members, total_maximum
+from kschedx.model.ecosystem.node_groups import CLUSTER_AUTOSCALER, GKE_POOL, NODE_GROUP_LABEL
+from kschedx.model.snapshot.group_members import GroupMembers, total_maximum
 from kschedx.replay.simulate.outcome import Outcome, StopCode
 
 GroupEdits = tuple[NodeGroupEdit, ...]
@@ -34,7 +34,7 @@ _MAX_NEW_GROUPS: Final = 3
 """The number of new node groups that are tried."""
 
 
-def higher_maxima(
+def raise_group_maxima(
     suitable: Sequence[NodeGroupStatus], extra_nodes: int, cluster: ClusterView
 ) -> Iterator[NodeGroupEdit]:
     """Yield an edit for each of the `suitable` groups, which raises its maximum by `extra_nodes`.
@@ -55,7 +55,10 @@ def higher_maxima(
 
 
 def _raise_maximum(
-    status: NodeGroupStatus, group: Members, pool_groups: Sequence[Members], extra_nodes: int
+    status: NodeGroupStatus,
+    group: GroupMembers,
+    pool_groups: Sequence[GroupMembers],
+    extra_nodes: int,
 ) -> RaiseGroupMaximum:
     """Return the edit of the setting that limits one entry of the autoscaler's status.
 
@@ -86,8 +89,8 @@ class NodeGroupSearch(Record):
     """The search for changes of node groups for one pod's workload."""
 
     pod: Pod
-    outcomes: Outcomes
-    """Simulates edits: `of` in full, and `at_best` quickly, in only one order of events."""
+    outcomes: OutcomeSimulator
+    """Simulates edits: `of` in full, and `quick_outcome` quickly, in only one order of events."""
 
     def run(self, suitable: Sequence[NodeGroupStatus]) -> GroupEdits:
         """Return the smallest edits that get the workload furthest; none if waiting does as well.
@@ -100,10 +103,10 @@ class NodeGroupSearch(Record):
         # This is an upper bound, since no pod needs more than one new node.
         plenty = len(self.outcomes.cluster.waiting) + (baseline.wanted if baseline else 0)
         largest: GroupEdits = tuple(
-            dict.fromkeys(higher_maxima(suitable, plenty, self.outcomes.cluster))
+            dict.fromkeys(raise_group_maxima(suitable, plenty, self.outcomes.cluster))
         )
         estimate = self._estimate_maxima(largest) if largest else ()
-        quick_outcome = self.outcomes.at_best(estimate, self.pod)
+        quick_outcome = self.outcomes.quick_outcome(estimate, self.pod)
         if quick_outcome is None or baseline is None:
             return estimate  # the work limit allows no simulation
 
@@ -122,7 +125,7 @@ class NodeGroupSearch(Record):
         """Return the smallest edits with which the workload's `_progress` reaches `target`."""
 
         def may_be_enough(edits: Edits) -> bool:
-            quick_outcome = self.outcomes.at_best(edits, self.pod)
+            quick_outcome = self.outcomes.quick_outcome(edits, self.pod)
             return quick_outcome is not None and _progress(quick_outcome) >= target
 
         def is_enough(edits: Edits) -> bool:
@@ -130,14 +133,14 @@ class NodeGroupSearch(Record):
 
         # Quick simulations give a lower bound. Other orders of events may need a few nodes more.
         start = estimate if may_be_enough(estimate) else largest
-        lower_bound = cast("GroupEdits", least(start, may_be_enough))
+        lower_bound = cast("GroupEdits", minimize_amounts(start, may_be_enough))
         enough = largest
         for extra_nodes in (0, 1, 2, 4):
             raised = tuple(replace(edit, after=edit.after + extra_nodes) for edit in lower_bound)
             if is_enough(raised):
                 enough = raised
                 break
-        return cast("GroupEdits", least(enough, is_enough))
+        return cast("GroupEdits", minimize_amounts(enough, is_enough))
 
     def _reaches_goal(self, edits: Edits) -> bool:
         outcome = self.outcomes.of(edits, self.pod)
@@ -159,11 +162,13 @@ class NodeGroupSearch(Record):
         own_keys = {pod.key for pod in pods if owner and pod.metadata.controller == owner}
         own_keys.add(self.pod.key)
         assert self.outcomes.control_plane.autoscaling is not None
-        plan = self.outcomes.control_plane.autoscaling.of(cluster).plans(pods)[0]
+        plan = self.outcomes.control_plane.autoscaling.model_for(cluster).plans(pods)[0]
         # A simulated node has the name of its group in the label OWN_LABEL.
-        added_by_group = Counter(added.node.labels.get(OWN_LABEL) for added in plan)
+        added_by_group = Counter(added.node.labels.get(NODE_GROUP_LABEL) for added in plan)
         used_groups = {
-            added.node.labels.get(OWN_LABEL) for added in plan if own_keys.intersection(added.pods)
+            added.node.labels.get(NODE_GROUP_LABEL)
+            for added in plan
+            if own_keys.intersection(added.pods)
         }
 
         edits = []
@@ -196,7 +201,7 @@ class NodeGroupSearch(Record):
 
     def _gets_further(self, edits: Edits, earlier: Outcome) -> bool:
         """Return whether the workload gets further with the edits than in the earlier outcome."""
-        quick_outcome = self.outcomes.at_best(edits, self.pod)
+        quick_outcome = self.outcomes.quick_outcome(edits, self.pod)
         if quick_outcome is None or _progress(quick_outcome) <= _progress(earlier):
             return False
         return self._progress_with(edits) > _progress(earlier)
@@ -208,16 +213,16 @@ class NodeGroupSearch(Record):
         target_pools = TargetPools(pod.pod, cluster)
         # Each `node` is an edit that adds a changed copy of the existing node `node.like`.
         for node in islice(node_copy_edits(pod, target_pools), _MAX_NEW_GROUPS * 2):
-            pool = target_pools.all_pools.by_node[node.like]
+            pool = target_pools.all_pools.by_node[node.copied_node]
             other_labels = dict(node.labels)
             zone = other_labels.pop(ZONE, None)
             is_in_new_zone = zone is not None and zone not in pool.zones
-            is_larger = bool(node.room)
+            is_larger = bool(node.larger_resources)
             if not (is_in_new_zone or is_larger) or other_labels or node.untainted:
                 continue
             if pool.autoscaler != CLUSTER_AUTOSCALER:
                 continue
-            zone = zone or cluster.nodes[node.like].labels.get(ZONE)
+            zone = zone or cluster.nodes[node.copied_node].labels.get(ZONE)
             new_node = node.for_zone(zone) if zone and len(pool.zones) > 1 else node
             yield AddNodeGroup(pool.name, 0, max_size, new_node)
 

@@ -58,13 +58,13 @@ def _search(evidence: Evidence) -> dict[str, PoolFixes]:
         return {}
     scale_up = evidence.scale_up.forecast
     fixes_by_pool = _node_group_fixes(evidence, scale_up)
-    karpenter_fixes = node_pool_fixes(evidence.pod, evidence.cluster, evidence.autoscaler)
+    karpenter_fixes = karpenter_pool_fixes(evidence.pod, evidence.cluster, evidence.autoscaler)
     for fix in karpenter_fixes.items:
         first_edit = cast("NodePoolEdit", fix.edits[0])
         fixes_by_pool[first_edit.node_pool] = PoolFixes((fix,))
     # An unfinished search is recorded for the pool that is most likely to add a node.
-    if karpenter_fixes.limit_hit and scale_up.nearest is not None:
-        fixes_by_pool.setdefault(scale_up.nearest.name, PoolFixes(limit_hit=True))
+    if karpenter_fixes.limit_hit and scale_up.likeliest_group is not None:
+        fixes_by_pool.setdefault(scale_up.likeliest_group.name, PoolFixes(limit_hit=True))
     return fixes_by_pool
 
 
@@ -75,7 +75,11 @@ def _node_group_fixes(evidence: Evidence, scale_up: ScaleUp) -> dict[str, PoolFi
     """Return at most one fix for Cluster Autoscaler's node groups, by the name of its group."""
     # The search needs a simulator and the autoscaler's status. With a `reason`, the autoscaler
     # considers no group at all for the pod.
-    if evidence.waiting is None or pools_of(evidence.cluster).status is None or scale_up.reason:
+    if (
+        evidence.waiting_simulations is None
+        or pools_of(evidence.cluster).status is None
+        or scale_up.reason
+    ):
         return {}
     from kschedx.advice.remedies.autoscaler.node_groups import NodeGroupSearch
 
@@ -86,7 +90,9 @@ def _node_group_fixes(evidence: Evidence, scale_up: ScaleUp) -> dict[str, PoolFi
     first = next((pod for pod in pods if owner and pod.metadata.controller == owner), evidence.pod)
     if first.namespace != evidence.pod.namespace:
         first = evidence.pod
-    edits = NodeGroupSearch(first, shared_outcomes(evidence.waiting)).run(scale_up.suitable_groups)
+    edits = NodeGroupSearch(first, shared_outcomes(evidence.waiting_simulations)).run(
+        scale_up.suitable_groups
+    )
     if not edits:
         return {}
 
@@ -128,12 +134,12 @@ def with_pool_fixes(report: ScaleUpReport, fixes: Mapping[str, PoolFixes]) -> Sc
         if fixes_of_pool.limit_hit:
             remarks.append(
                 "the search stopped at its limit, "
-                f"so a larger change of {report.groups} {name} may help"
+                f"so a larger change of {report.group_noun} {name} may help"
             )
     return replace(report, remedies=remedies, remarks=tuple(remarks))
 
 
-def pool_advice(scale_up: ScaleUpReport) -> str:
+def advice_for_unsuitable_pool(scale_up: ScaleUpReport) -> str:
     """Return how to change the pod's NodePool, if its nodes do not suit the pod; else empty."""
     if (pool := scale_up.unsuitable_pool) is None:
         return ""
@@ -151,7 +157,7 @@ def has_pool_fix(evidence: Evidence) -> bool:
     return any(fixes.items for fixes in pool_fixes(evidence).values())
 
 
-def node_pool_fixes(pod: Pod, cluster: ClusterView, autoscaler: Autoscaler) -> PoolFixes:
+def karpenter_pool_fixes(pod: Pod, cluster: ClusterView, autoscaler: Autoscaler) -> PoolFixes:
     """Return a fix for each NodePool of Karpenter that could take the pod after a change.
 
     The change is enough for all the pods that wait for that NodePool.
@@ -165,7 +171,7 @@ def node_pool_fixes(pod: Pod, cluster: ClusterView, autoscaler: Autoscaler) -> P
     return PoolFixes(tuple(fixes), limit_hit=allowance.ran_out)
 
 
-def with_later_edits(edits: Edits, later: Edits) -> Edits:
+def merge_node_pool_edits(edits: Edits, later: Edits) -> Edits:
     """Return both sets of edits, with one edit for all raised limits of each NodePool.
 
     If both sets raise the same limit, the amount in `later` counts.
@@ -182,9 +188,9 @@ def with_later_edits(edits: Edits, later: Edits) -> Edits:
     return *other_edits, *limit_edits.values()
 
 
-def is_up_to(autoscaler: Autoscaler, edit: Edit, cluster: ClusterView) -> bool:
+def adds_autoscaled_node(autoscaler: Autoscaler, edit: Edit, cluster: ClusterView) -> bool:
     """Return whether an edit adds a node by hand to a pool that the autoscaler manages."""
-    copied_node = cluster.nodes.get(edit.like) if isinstance(edit, AddNode) else None
+    copied_node = cluster.nodes.get(edit.copied_node) if isinstance(edit, AddNode) else None
     return copied_node is not None and autoscaler.manages(copied_node.node)
 
 

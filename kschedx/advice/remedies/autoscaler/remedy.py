@@ -12,9 +12,13 @@ from typing import Final
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.placement import AddToleration
-from kschedx.advice.edits.workloads import FOR_NEXT_ROLLOUT
+from kschedx.advice.edits.workloads import NEXT_ROLLOUT_NOTE
 from kschedx.advice.harm import forbidden_reason
-from kschedx.advice.remedies.autoscaler.pools import node_pool_fixes, pool_fixes, pool_tolerations
+from kschedx.advice.remedies.autoscaler.pools import (
+    karpenter_pool_fixes,
+    pool_fixes,
+    pool_tolerations,
+)
 from kschedx.advice.remedies.diagnosis_steps.proposals import proposals_for
 from kschedx.advice.remedies.new_nodes.manual import higher_maximum_step, node_group_steps
 from kschedx.advice.remedies.remedy import Remedy
@@ -59,7 +63,7 @@ def _raise_reported_maximum(incident: Incident, investigation: Investigation) ->
     for fix in incident.fixes:
         edit = fix.edits[0]
         is_enough = fix.complete and len(fix.edits) == 1
-        if is_enough and isinstance(edit, AddNode) and not edit.differences:
+        if is_enough and isinstance(edit, AddNode) and not edit.difference_count:
             yield Candidate.of_manual_step(higher_maximum_step(edit, evidence))
             return
 
@@ -73,18 +77,18 @@ def _pool_changes(incident: Incident, evidence: Evidence) -> Iterator[Candidate]
             yield from fixes_of_pool.items
     elif incident.outcomes and (autoscaling := incident.outcomes.control_plane.autoscaling):
         cluster = incident.cluster_with_all_pods
-        yield from node_pool_fixes(evidence.pod, cluster, autoscaling.of(cluster)).items
+        yield from karpenter_pool_fixes(evidence.pod, cluster, autoscaling.model_for(cluster)).items
 
 
 def _with_room_to_roll(fix: Candidate, incident: Incident) -> Candidate:
     """Raise a pool's limit for one more pod, if the next rollout would otherwise get stuck."""
-    larger_edits = tuple(edit.for_more(1) for edit in fix.edits)
+    larger_edits = tuple(edit.for_more_pods(1) for edit in fix.edits)
     # `next_rollout` is what stops the next rollout, and is None if nothing does.
     if not (fix.outcome and fix.outcome.next_rollout) or larger_edits == fix.edits:
         return fix
     larger_fix = incident.tested(replace(fix, edits=larger_edits, steps=()))
     is_better = larger_fix.complete and larger_fix.outcome and not larger_fix.outcome.next_rollout
-    return larger_fix.with_rows(FOR_NEXT_ROLLOUT) if is_better else fix
+    return larger_fix.with_rows(NEXT_ROLLOUT_NOTE) if is_better else fix
 
 
 def _toleration_for_pool(incident: Incident, evidence: Evidence) -> Iterator[Proposal]:
@@ -92,7 +96,7 @@ def _toleration_for_pool(incident: Incident, evidence: Evidence) -> Iterator[Pro
     if evidence.scale_up is None or not (evidence.autoscaler or incident.is_foreseen):
         return
     for fix in incident.fixes:
-        is_correction = fix.complete and fix.edits[0].corrects
+        is_correction = fix.complete and fix.edits[0].corrects_misspelling
         if not fix.harm and (is_correction or fix.codes == (AddToleration.code,)):
             return  # an earlier fix already corrects a typo, or adds a toleration
 
@@ -104,7 +108,7 @@ def _toleration_for_pool(incident: Incident, evidence: Evidence) -> Iterator[Pro
             yield fix
 
 
-def with_note_on_pool(fix: Candidate, scale_up: ScaleUpReport | None) -> Candidate:
+def adapt_to_autoscaler(fix: Candidate, scale_up: ScaleUpReport | None) -> Candidate:
     """Adapt a fix that adds nodes to the autoscaler that may manage their pool.
 
     If the autoscaler would not add the nodes by itself, the fix raises the pool's minimum. If an
@@ -116,7 +120,7 @@ def with_note_on_pool(fix: Candidate, scale_up: ScaleUpReport | None) -> Candida
     adds_no_node = scale_up.adds is False and not scale_up.event
     if adds_no_node and scale_up.obstacle in (None, Obstacle.LIMIT):
         edits = (
-            replace(edit, by_minimum=True) if isinstance(edit, AddNode) else edit
+            replace(edit, needs_higher_minimum=True) if isinstance(edit, AddNode) else edit
             for edit in fix.edits
         )
         fix = replace(fix, edits=tuple(edits))

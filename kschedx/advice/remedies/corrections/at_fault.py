@@ -15,7 +15,7 @@ from kschedx.changes.detection import suspects
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import SuspectField
 from kschedx.changes.verdicts.risk import Issue, Risk, RiskCode
-from kschedx.model.api.field_paths import Path, is_item, leaves_in
+from kschedx.model.api.field_paths import Path, is_list_step, leaves_in
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.pod_creation import SecurityRefusal
 from kschedx.model.cluster.references import ObjectName
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 RETENTION_POLICY: Final = "persistentVolumeClaimRetentionPolicy"
 
 
-class AtFault(Record, dict=True):
+class FaultLocation(Record, dict=True):
     """The objects and fields in which to look first for the cause of an issue."""
 
     issue: Issue
@@ -48,7 +48,7 @@ class AtFault(Record, dict=True):
         return [obstacle for uid, obstacle in world.cannot_start.items() if uid in pod_uids]
 
     @cached_property
-    def is_forbidden(self) -> bool:
+    def is_refused_by_pod_security(self) -> bool:
         """Whether Pod Security refuses the new pods of the workload at risk."""
         return any(
             isinstance(refusal, SecurityRefusal)
@@ -95,7 +95,7 @@ class AtFault(Record, dict=True):
             return True
         return any(self._has_field(part.name, path) for path, _ in leaves_in(part.new, part.path))
 
-    def leaves(self, manifests: Mapping[ObjectName, Any]) -> Iterator[tuple[Path, Any]]:
+    def faulty_fields_in(self, manifests: Mapping[ObjectName, Any]) -> Iterator[tuple[Path, Any]]:
         """Yield the path and the value of each field at fault that the manifests have."""
         for name in filter(self.has_object, manifests):
             for path, value in leaves_in(manifests[name]):
@@ -131,19 +131,21 @@ class AtFault(Record, dict=True):
 
         fields: list[SuspectField] = []
         for obstacle in self.start_obstacles:
-            fields += suspects.of_obstacle(obstacle)
+            fields += suspects.fields_for_obstacle(obstacle)
         for command in self.result.commands:
-            for write in command.end.request.refused:
+            for write in command.end.request.refused_writes:
                 if write.name in self._refused_objects:
-                    fields += suspects.of_invalid(write.refusals[0])
+                    fields += suspects.fields_for_invalid(write.refusals[0])
         for stuck in self._rollouts_at_risk():
             for refusal in stuck.run.refusals:
-                fields += suspects.of_refusal(refusal)
-            if stuck.pending:
-                fields += suspects.of_diagnosis(stuck.pending.diagnosis, stuck.pending.evidence)
+                fields += suspects.fields_for_refusal(refusal)
+            if stuck.pending_investigation:
+                fields += suspects.fields_for_diagnosis(
+                    stuck.pending_investigation.diagnosis, stuck.pending_investigation.evidence
+                )
         return fields
 
 
 def _mapping_keys(path: tuple[object, ...]) -> list[str]:
     """Return a path without the steps that choose an item of a list."""
-    return [step for step in path if isinstance(step, str) and not is_item(step)]
+    return [step for step in path if isinstance(step, str) and not is_list_step(step)]

@@ -10,7 +10,7 @@ from bisect import bisect_left
 from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
-from kschedx.advice.remedies.corrections.at_fault import AtFault
+from kschedx.advice.remedies.corrections.at_fault import FaultLocation
 from kschedx.advice.remedies.corrections.change_parts import ChangePart
 from kschedx.base.record import Record, cached_property, field
 from kschedx.base.work import Units, charge_ahead
@@ -27,7 +27,7 @@ from kschedx.model.cluster.existing_names import NamingField
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.corrections import FieldCorrection
 
-LASTING: Final = (
+LASTING_RISKS: Final = (
     RiskCode.REFUSED,
     RiskCode.STUCK,
     RiskCode.DATA_LOSS,
@@ -112,15 +112,15 @@ class CorrectableChange(Record, dict=True):
         return self.trials[key]
 
 
-class Blame(Record, dict=True):
+class BlameSearch(Record, dict=True):
     """The search for the cause of one risk or doubt in the change itself."""
 
     change: CorrectableChange
     issue: Issue
 
     @cached_property
-    def at_fault(self) -> AtFault:
-        return AtFault(self.issue, self.change.result)
+    def at_fault(self) -> FaultLocation:
+        return FaultLocation(self.issue, self.change.result)
 
     @cached_property
     def suspects(self) -> list[ChangePart]:
@@ -170,14 +170,14 @@ class Blame(Record, dict=True):
         # For an issue that occurs in every order of events, simulating one order is enough.
         occurs_in_every_order = isinstance(self.issue, Doubt) or self.issue.is_certain
         trial = self.change.trial(corrections, in_all_orders=not occurs_in_every_order)
-        return is_gone(self.issue, self.change.result.assessment, trial.assessment)
+        return is_issue_gone(self.issue, self.change.result.assessment, trial.assessment)
 
     def _is_gone_without(self, parts: Iterable[ChangePart]) -> bool:
         return self.helps(self._corrections_that_undo(parts))
 
     def _corrections_that_undo(self, parts: Iterable[ChangePart]) -> list[FieldCorrection]:
         parts = self.change.with_mounts(parts)
-        return [correction for part in parts for correction in part.taken_back()]
+        return [correction for part in parts for correction in part.undoing_corrections()]
 
     def is_stuck_with_restart(self, parts: Sequence[ChangePart]) -> bool:
         """Return whether the parts only start a rollout that would get stuck in any case.
@@ -194,7 +194,7 @@ class Blame(Record, dict=True):
         restart = FieldCorrection(first.name, first.line, _RESTARTED_AT, "2000-01-01T00:00:00Z")
         return not self.helps([*self._corrections_that_undo(parts), restart])
 
-    def parts(self, suspects: Sequence[ChangePart]) -> list[ChangePart]:
+    def find_parts_to_blame(self, suspects: Sequence[ChangePart]) -> list[ChangePart]:
         """Return the few suspects that must be taken back so that the issue is gone.
 
         `suspects` has the likeliest first. The result is empty if the issue stays even without all
@@ -234,7 +234,7 @@ class Blame(Record, dict=True):
         return part
 
 
-def is_gone(issue: Issue, before: Assessment, after: Assessment) -> bool:
+def is_issue_gone(issue: Issue, before: Assessment, after: Assessment) -> bool:
     """Return whether the assessment `after` a correction no longer has the issue.
 
     It does not count if the corrected change is refused instead, or can no longer be simulated.
@@ -263,4 +263,6 @@ def _is_same_problem(issue: Issue, other: Issue) -> bool:
     has_same_subject = shares_object or not (issue.objects or other.objects)
     if issue.code in (RiskCode.DATA_LOSS, RiskCode.EMPTY_CLAIM) or isinstance(other, Doubt):
         return has_same_subject and other.code is issue.code
-    return has_same_subject and other.code in LASTING and other.code is not RiskCode.EMPTY_CLAIM
+    return (
+        has_same_subject and other.code in LASTING_RISKS and other.code is not RiskCode.EMPTY_CLAIM
+    )

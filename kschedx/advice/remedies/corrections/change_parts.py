@@ -16,20 +16,20 @@ from kschedx.base.similar import likely_intended_name
 from kschedx.base.work import Allowance, SearchKind, Units, charge_ahead
 from kschedx.changes.deploy.simulated import SimulatedScript
 from kschedx.changes.deploy.treatments import Treatment, treatment_at
-from kschedx.model.api.field_paths import Path, field_at, is_item, leaves_in, with_field
+from kschedx.model.api.field_paths import Path, field_at, is_list_step, leaves_in, with_field
 from kschedx.model.api.schema import Value
 from kschedx.model.api.validation import InvalidField, ValidationFault, format_path
 from kschedx.model.cluster.existing_names import NamingField
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.revisions import may_show
-from kschedx.model.snapshot.files.convert import Written
+from kschedx.model.snapshot.files.convert import WrittenScalar
 from kschedx.model.snapshot.files.yaml_values import documents
 from kschedx.model.snapshot.kinds import Kind
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.corrections import FieldCorrection
 from kschedx.replay.apiserver.differences import FieldChange
 from kschedx.replay.apiserver.fields import with_other_quotes
-from kschedx.replay.apiserver.named import kind_in
+from kschedx.replay.apiserver.named import kind_of_manifest
 from kschedx.replay.apiserver.write import Write, schema_in
 
 _MAX_VALUE_LENGTH: Final = 60
@@ -73,7 +73,7 @@ class ChangePart(Record):
         return field_at(document, self.path)
 
     @property
-    def requoted(self) -> Any:
+    def requoted_value(self) -> Any:
         """The new value with its YAML quotes added or removed, such as "3" for 3; or None.
 
         A value that gets quotes keeps its spelling in the file, such as "yes" or "1.10".
@@ -85,7 +85,7 @@ class ChangePart(Record):
         all_documents = documents(file.text, file.name, as_written=True)
         manifest = next((each.value for each in all_documents if each.line == file.line), None)
         value = field_at(manifest, self.path)
-        spelling = value.text if isinstance(value, Written) else value
+        spelling = value.text if isinstance(value, WrittenScalar) else value
         return spelling if isinstance(spelling, str) else requoted
 
     @property
@@ -116,7 +116,7 @@ class ChangePart(Record):
         default = Treatment.SIMULATED if self.write.new else Treatment.ASSUMED
         return treatment_at(schema_in(self.write.after or {}), self.path, default)
 
-    def shown(self, value: Any) -> str:
+    def value_as_text(self, value: Any) -> str:
         """Return a value of this field as short text; empty if it is long or may be secret."""
         text = value if isinstance(value, str) else json.dumps(value, default=str)
         return text if self.may_show(value) and 0 < len(text) <= _MAX_VALUE_LENGTH else ""
@@ -127,9 +127,9 @@ class ChangePart(Record):
         if self.write.is_malformed and isinstance(self.new, bool) and not (named and named.file):
             return False  # it is not known whether the user wrote true, yes or on
         document = self.write.after or dict((named and named.manifest) or {})
-        return all(is_public(document, *leaf) for leaf in leaves_in(value, self.path))
+        return all(is_safe_to_show(document, *leaf) for leaf in leaves_in(value, self.path))
 
-    def taken_back(self) -> tuple[FieldCorrection, ...]:
+    def undoing_corrections(self) -> tuple[FieldCorrection, ...]:
         """Return the corrections that undo this part. A renamed key also gets its old name back."""
         restore = FieldCorrection(self.name, self.line, self.path, self.old)
         if self.renamed is None:
@@ -148,7 +148,7 @@ class ChangePart(Record):
         old_leaves = set(leaves_in(self.old, self.path))
         for path, value in leaves_in(self.new, self.path):
             naming_field = NamingField(self.write.after, path, self.name.namespace, cluster)
-            if (path, value) not in old_leaves and naming_field.names_nothing:
+            if (path, value) not in old_leaves and naming_field.is_dangling:
                 yield naming_field
 
     def refused_fields(self) -> Iterator[tuple[Self, str]]:
@@ -156,23 +156,23 @@ class ChangePart(Record):
 
         That value is empty unless the server's message lists a similar one.
         """
-        refusals = [(path_of(mistake.path), mistake.why) for mistake in self.write.mistakes]
+        refusals = [(path_from_steps(mistake.path), mistake.why) for mistake in self.write.mistakes]
         in_part = [(path, why) for path, why in refusals if path and _is_within(path, self.path)]
         charge_ahead(Units.FIELD_PASSED * len(refusals) * (len(in_part) + 1))
         for path, why in in_part:
-            refused = self.at(path)
+            refused = self.subpart_at(path)
             value = refused.new
             # The allowed values are the message's capitalized words, such as Recreate or TCP.
             allowed = set(re.findall(r"[A-Z][a-z]\w+|\b[A-Z]{3,}", why)) - {str(value)}
             yield refused, likely_intended_name(value, allowed) if isinstance(value, str) else ""
 
-    def at(self, path: Path) -> Self:
+    def subpart_at(self, path: Path) -> Self:
         """Return the part for a field within this one."""
         old = field_at(self.old, path[len(self.path) :])
         return self if path == self.path else replace(self, path=path, old=old, renamed=None)
 
 
-def path_of(steps: Sequence[str | int]) -> Path:
+def path_from_steps(steps: Sequence[str | int]) -> Path:
     """Return a path in which each index of a list is text, such as "[0]" for 0."""
     return tuple(f"[{step}]" if isinstance(step, int) else step for step in steps)
 
@@ -186,11 +186,11 @@ def _field_name(path: Path) -> str:
     return format_path(path)
 
 
-def is_public(document: Value, path: Path, value: Any) -> bool:
+def is_safe_to_show(document: Value, path: Path, value: Any) -> bool:
     """Return whether the single value at `path` in a manifest cannot be a secret."""
-    kind = kind_in(str(document.get("apiVersion")), str(document.get("kind")))
+    kind = kind_of_manifest(str(document.get("apiVersion")), str(document.get("kind")))
     # Any value may be secret in a kind that kschedx does not read, or reads only for some names.
-    if not isinstance(kind, Kind) or kind.only:
+    if not isinstance(kind, Kind) or kind.only_names:
         return False
     treatment = treatment_at(schema_in(document), path, Treatment.ASSUMED)
     is_field_of_port = path[-3:-2] == ("ports",)  # as in ("ports", "[0]", "name")
@@ -211,7 +211,7 @@ def _split(whole: ChangePart) -> list[ChangePart]:
     """Return a part for each changed field of a request. A new object and a deletion stay whole."""
     write = whole.write
     unreadable = [
-        replace(whole, path=path_of(invalid.path)) for invalid in _unreadable_fields(write)
+        replace(whole, path=path_from_steps(invalid.path)) for invalid in _unreadable_fields(write)
     ]
     charge_ahead(Units.FIELD_PASSED * len(unreadable) ** 2)
     if write.is_unchanged:
@@ -224,7 +224,7 @@ def _split(whole: ChangePart) -> list[ChangePart]:
     paths = dict.fromkeys(_path_of_part(change, write) for change in write.changes)
     changed = [replace(whole, path=path, old=_old_value(path, write)) for path in paths]
     parts = _with_renamed_keys(changed)
-    if not write.is_compared:
+    if not write.is_fully_compared:
         # The request may also change fields whose earlier values are not known.
         parts.append(replace(whole, is_old_known=False))
     parts += [part for part in unreadable if part.path not in paths]
@@ -248,7 +248,7 @@ def script_parts(run: SimulatedScript) -> list[ChangePart]:
     return [
         part
         for end in run.ends
-        for write in end.request.sent
+        for write in end.request.sent_writes
         for part in parts_of(write, end.command.line)
     ]
 
@@ -272,9 +272,9 @@ def _path_of_part(change: FieldChange, write: Write) -> Path:
         path = change.path[:length]
         # In a list, these are the fields that identify an item, such as a container's name.
         merge_keys = schema.keys
-        schema = schema.item if is_item(step) else schema.of(step)
+        schema = schema.item if is_list_step(step) else schema.of(step)
         inner_changes = _changes_within(path, write)
-        if is_item(step):
+        if is_list_step(step):
             old_list = field_at(write.before, path[:-1]) or ()
             new_list = field_at(write.after, path[:-1]) or ()
             if not merge_keys and len(old_list) != len(new_list):

@@ -22,12 +22,12 @@ if TYPE_CHECKING:
     from kschedx.advice.remedies.corrections.wording import TriedCorrection
 
 
-class Corrected(Record):
+class CorrectionResult(Record):
     """The parts of a change that are to blame for one issue, and the fixes that correct them."""
 
     blamed: tuple[BlamedPart, ...] = ()
     """The parts to blame, as reports show them."""
-    first: tuple[Candidate, ...] = ()
+    mistake_fixes: tuple[Candidate, ...] = ()
     """The fixes that correct a mistake. They come before all other fixes."""
     take_back: Callable[[], Sequence[Candidate]] | None = None
     """A function that tests leaving out the blamed parts, if they are no mistakes; else None.
@@ -35,14 +35,14 @@ class Corrected(Record):
     It returns the fix if that works. The test is put off because it simulates the whole change
     again.
     """
-    holds_up_other: bool = False
+    blocks_other_command: bool = False
     """Whether the blamed parts are not in workloads, and get another command stuck."""
     parts: tuple[ChangePart, ...] = ()
     """The parts that the first fix changes, in all objects."""
     tried: Sequence[TriedCorrection] = ()
     """The simulations of the corrections that removed the issue."""
 
-    is_slip: bool = False
+    corrects_typo: bool = False
     """Whether the first fix writes what the author meant, instead of taking a part back."""
     is_cut_short: bool = False
     """Whether the work limit has ended the search."""
@@ -56,7 +56,7 @@ class Corrected(Record):
         blames_only_fields = all(
             part.path and part.name.kind not in CONFIG_KINDS for part in self.parts
         )
-        return bool(self.first) and not self.is_slip and blames_only_fields
+        return bool(self.mistake_fixes) and not self.corrects_typo and blames_only_fields
 
     def is_about(self, issue: Issue) -> bool:
         """Return whether a blamed part is in one of the issue's objects."""

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import Step
-from kschedx.advice.edits.manual import APPLY, ManualStep
+from kschedx.advice.edits.manual import APPLY_MANIFESTS_STEP, ManualStep
 from kschedx.advice.remedies.corrections.old_value import keep_old_value
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
@@ -28,7 +28,7 @@ def refusals_with_fixes(
     """Yield each field that is certainly refused, with its object and its fix, if it has one."""
     workaround_by_object = workarounds_in(plan, control_plane)
     for name, refused in refused_fields(plan):
-        yield name, refused, way_out(refused, workaround_by_object.get(name))
+        yield name, refused, fix_for_refused_field(refused, workaround_by_object.get(name))
 
 
 def workarounds_in(
@@ -42,7 +42,7 @@ def workarounds_in(
     return workarounds(plan, control_plane)
 
 
-def way_out(refused: InvalidField, workaround: Candidate | None) -> Candidate | None:
+def fix_for_refused_field(refused: InvalidField, workaround: Candidate | None) -> Candidate | None:
     """Return the fix for a refused field; None if no advice is known.
 
     That is the `workaround` for the field's object if it applies to this field, or else a manual
@@ -67,10 +67,10 @@ def _manual_fix(refused: InvalidField) -> Candidate | None:
     drawbacks = (advice.harm,) if advice.harm else ()
     fix = replace(Candidate.of_manual_step(step), drawbacks=drawbacks)
     # After the advised command, the user still has to apply the manifests.
-    return replace(fix, steps=(*fix.steps, APPLY)) if fix.commands else fix
+    return replace(fix, steps=(*fix.steps, APPLY_MANIFESTS_STEP)) if fix.commands else fix
 
 
-def with_old_value(refused: InvalidField, fix: Candidate | None) -> tuple[Candidate, ...]:
+def with_keep_old_value(refused: InvalidField, fix: Candidate | None) -> tuple[Candidate, ...]:
     """Return `fix`, if any, and then the fix that keeps the old value, if that is another way."""
     fixes = [fix] if fix else []
     if may_keep_old_value(refused, fix):
@@ -81,11 +81,13 @@ def with_old_value(refused: InvalidField, fix: Candidate | None) -> tuple[Candid
 def may_keep_old_value(refused: InvalidField, fix: Candidate | None) -> bool:
     """Return whether keeping the old value avoids the refusal, and `fix` is another way."""
     is_offered = fix is not None and fix.remedy_kind is RemedyKind.ROLLBACK
-    old_value_works = refused.needs_recreation or bool(refused.remedy and refused.remedy.or_keep)
+    old_value_works = refused.needs_recreation or bool(
+        refused.remedy and refused.remedy.can_keep_old_value
+    )
     return old_value_works and not is_offered
 
 
-def as_one_fix(
+def combine_workarounds(
     workarounds: Sequence[Candidate], names: Sequence[ObjectName], *, is_whole: bool
 ) -> Candidate:
     """Combine the workarounds for the objects `names`, which were simulated together, in one fix.
@@ -100,7 +102,11 @@ def as_one_fix(
     before_apply: list[Step] = []
     after_apply: list[Step] = []
     for fix in workarounds:
-        apply_index = fix.steps.index(APPLY) if APPLY in fix.steps else len(fix.steps)
+        apply_index = (
+            fix.steps.index(APPLY_MANIFESTS_STEP)
+            if APPLY_MANIFESTS_STEP in fix.steps
+            else len(fix.steps)
+        )
         before_apply += fix.steps[:apply_index]
         after_apply += fix.steps[apply_index + 1 :]
 
@@ -114,7 +120,7 @@ def as_one_fix(
     return replace(
         first,
         edits=(replace(first.manual_step, action=action),),
-        steps=(*before_apply, APPLY, *after_apply),
+        steps=(*before_apply, APPLY_MANIFESTS_STEP, *after_apply),
         replayed=all(fix.replayed for fix in workarounds),
         outcome=first.outcome if all(fix.complete for fix in workarounds) else None,
         may_fall_short=not is_whole,

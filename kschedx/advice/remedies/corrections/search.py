@@ -14,9 +14,14 @@ from typing import Final
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.rollback import CorrectChange, KeepObject, TakeBack
 from kschedx.advice.remedies.corrections.at_fault import RETENTION_POLICY
-from kschedx.advice.remedies.corrections.blame import LASTING, Blame, CorrectableChange, is_gone
-from kschedx.advice.remedies.corrections.change_parts import ChangePart, path_of
-from kschedx.advice.remedies.corrections.corrected import Corrected
+from kschedx.advice.remedies.corrections.blame import (
+    LASTING_RISKS,
+    BlameSearch,
+    CorrectableChange,
+    is_issue_gone,
+)
+from kschedx.advice.remedies.corrections.change_parts import ChangePart, path_from_steps
+from kschedx.advice.remedies.corrections.corrected import CorrectionResult
 from kschedx.advice.remedies.corrections.wording import (
     ReplacedPart,
     TriedCorrection,
@@ -37,7 +42,7 @@ from kschedx.changes.verdicts.risk import (
     is_about_request,
 )
 from kschedx.model.api.core import Namespace
-from kschedx.model.api.field_paths import Path, field_at, is_item
+from kschedx.model.api.field_paths import Path, field_at, is_list_step
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.validation import format_path
@@ -55,19 +60,19 @@ _Misspelling = tuple[object, ...]
 
 def may_be_corrected(issue: Issue) -> bool:
     """Return whether a mistake in the change can cause this kind of risk or doubt."""
-    codes = _DOUBTS_ABOUT_NAMES if isinstance(issue, Doubt) else LASTING
+    codes = _DOUBTS_ABOUT_NAMES if isinstance(issue, Doubt) else LASTING_RISKS
     return issue.code in codes or is_about_request(issue)
 
 
 def corrections_for(
     change: CorrectableChange, issue: Issue, *, only_mistakes: bool = False
-) -> Corrected:
+) -> CorrectionResult:
     """Return the parts to blame for a risk or a doubt, and the fixes that follow from them.
 
     With `only_mistakes`, parts that may be deliberate are not blamed.
     """
-    search = _Search(Blame(change, issue))
-    result = Corrected()
+    search = _Search(BlameSearch(change, issue))
+    result = CorrectionResult()
     with Allowance(SearchKind.BLAME) as allowance:
         item_count = len(change.parts) + len(change.result.assessment.issues)
         charge_ahead(Units.FIELD_CHECKED * item_count)
@@ -80,39 +85,41 @@ def corrections_for(
 class _Search(Record):
     """The search for the corrections of one issue."""
 
-    blame: Blame
+    blame: BlameSearch
     tried: list[TriedCorrection] = field(default_factory=list)
     """The corrections that have removed the issue so far."""
 
-    def results(self, *, only_mistakes: bool) -> Iterator[Corrected]:
+    def results(self, *, only_mistakes: bool) -> Iterator[CorrectionResult]:
         """Yield the result so far after each step, since the work limit may end the search."""
-        result = Corrected()
+        result = CorrectionResult()
         for result in self._try_intended_values():
             yield result
         yield from self._try_earlier_values(result, only_mistakes=only_mistakes)
 
-    def _try_intended_values(self) -> Iterator[Corrected]:
+    def _try_intended_values(self) -> Iterator[CorrectionResult]:
         """Yield a growing result with the fixes that write what the author probably meant."""
-        result = Corrected()
+        result = CorrectionResult()
         for replacements in self._spelling_corrections():
             if tested := self._tested(replacements):
                 fix = tested.candidate
                 parts = self._parts_of(tested)
-                result = Corrected(
-                    tuple(map(blamed_part, parts)), (fix,), parts=parts, is_slip=True
+                result = CorrectionResult(
+                    tuple(map(blamed_part, parts)), (fix,), parts=parts, corrects_typo=True
                 )
                 yield result
                 break
         for replacements in self._known_corrections():
             if tested := self._tested(replacements):
-                result = replace(result, first=(*result.first, tested.candidate))
+                result = replace(result, mistake_fixes=(*result.mistake_fixes, tested.candidate))
                 yield result
         if limits := list(self._raised_limits()):
             tested = self._tested(limits)
             if tested and not tested.adds_risk:
-                yield replace(result, first=(*result.first, tested.candidate))
+                yield replace(result, mistake_fixes=(*result.mistake_fixes, tested.candidate))
 
-    def _try_earlier_values(self, result: Corrected, *, only_mistakes: bool) -> Iterator[Corrected]:
+    def _try_earlier_values(
+        self, result: CorrectionResult, *, only_mistakes: bool
+    ) -> Iterator[CorrectionResult]:
         """Yield `result` with the parts to blame, and then with a fix that takes them back."""
         blame = self.blame
         suspects = list(result.parts or blame.suspects)
@@ -123,7 +130,7 @@ class _Search(Record):
             suspects = [part for part in suspects if self._is_mistake(part)]
         if result.parts and all(part.is_addition for part in suspects):
             return  # the misspelling is corrected, and there is no earlier value to go back to
-        parts = blame.parts(suspects)
+        parts = blame.find_parts_to_blame(suspects)
         if not parts:
             return
         is_mistake = all(map(self._is_mistake, parts))
@@ -141,7 +148,7 @@ class _Search(Record):
         holds_up_other = self._blocks_other_command(parts)
         if holds_up_other or self._may_be_left_out(parts):
             take_back = partial(self._test_leaving_out, parts)
-            yield replace(result, take_back=take_back, holds_up_other=holds_up_other)
+            yield replace(result, take_back=take_back, blocks_other_command=holds_up_other)
 
     def _may_be_left_out(self, parts: Sequence[ChangePart]) -> bool:
         """Return whether the change is still worth making without these parts.
@@ -161,7 +168,7 @@ class _Search(Record):
     def _earlier_values(self, parts: Sequence[ChangePart]) -> list[ReplacedPart]:
         """Return the replacements that undo the parts, and whatever must be undone with them."""
         parts = self.blame.change.with_mounts(self._with_same_changes(parts))
-        return [ReplacedPart(part, part.taken_back()) for part in parts]
+        return [ReplacedPart(part, part.undoing_corrections()) for part in parts]
 
     def _test_leaving_out(self, parts: Sequence[ChangePart]) -> list[Candidate]:
         """Return the fix that gives up deliberate parts of the change; empty if that fails."""
@@ -170,20 +177,26 @@ class _Search(Record):
                 return [tested.candidate]
         return []
 
-    def _put_back(self, result: Corrected, parts: Sequence[ChangePart]) -> Iterator[Corrected]:
+    def _put_back(
+        self, result: CorrectionResult, parts: Sequence[ChangePart]
+    ) -> Iterator[CorrectionResult]:
         """Yield `result` with the fix that gives mistaken parts their earlier values.
 
         Nothing is yielded if that fix fails, or if an earlier fix writes the same values.
         """
         edit_class = KeepObject if all(part.is_deletion for part in parts) else CorrectChange
         tested = self._tested(self._earlier_values(parts), edit_class)
-        if tested is None or any(map(tested.writes_same_as, result.first)):
+        if tested is None or any(map(tested.writes_same_as, result.mistake_fixes)):
             return
         volume_fixes = keep_volumes(parts, self.blame.change.result.before)
         blamed = result.parts
-        if not result.first:
+        if not result.mistake_fixes:
             blamed = tuple(map(self._narrow_to_wrong_field, self._parts_of(tested)))
-        yield replace(result, first=(*result.first, tested.candidate, *volume_fixes), parts=blamed)
+        yield replace(
+            result,
+            mistake_fixes=(*result.mistake_fixes, tested.candidate, *volume_fixes),
+            parts=blamed,
+        )
 
     def _blocks_other_command(self, parts: Sequence[ChangePart]) -> bool:
         """Return whether the parts are not in workloads, and get another command stuck."""
@@ -219,7 +232,7 @@ class _Search(Record):
             # A new reference may be right, and only its object is yet to be created.
             return not part.is_addition
         at_fault = self.blame.at_fault
-        breaks_pod_security = at_fault.is_forbidden and part.name in issue.objects
+        breaks_pod_security = at_fault.is_refused_by_pod_security and part.name in issue.objects
         loses_data = issue.code is RiskCode.DATA_LOSS and at_fault.has_part(part)
         if breaks_pod_security or (loses_data and RETENTION_POLICY in part.path):
             return True
@@ -230,7 +243,7 @@ class _Search(Record):
     def _keeps_pods_from_starting(self, risk: Risk) -> bool:
         """Return whether the risk is that new pods cannot start, as opposed to getting no node."""
         obstacles = self.blame.at_fault.start_obstacles
-        return risk.topic.stops_starts or any(obstacle.path for obstacle in obstacles)
+        return risk.topic.prevents_container_start or any(obstacle.path for obstacle in obstacles)
 
     def _narrow_to_wrong_field(self, part: ChangePart) -> ChangePart:
         """Narrow a part down to its first field that is refused or names nothing, if it has one."""
@@ -239,7 +252,7 @@ class _Search(Record):
             refused_field, _ = first_refusal
             return refused_field
         wrong_names = self.blame.change.wrong_names(part) if part.path else []
-        return part.at(wrong_names[0].path) if wrong_names else part
+        return part.subpart_at(wrong_names[0].path) if wrong_names else part
 
     def _spelling_corrections(self) -> Iterator[list[ReplacedPart]]:
         """Yield the corrections of each misspelling, and then those of all misspellings together.
@@ -275,7 +288,7 @@ class _Search(Record):
             if not intended:
                 continue
             path, value = intended
-            wrong_field = part.at(wrong.path)
+            wrong_field = part.subpart_at(wrong.path)
             corrections = [FieldCorrection(part.name, part.line, path, value)]
             if path != wrong.path:  # the key of a label is misspelt, so that key is removed
                 corrections.append(FieldCorrection(part.name, part.line, wrong_field.path, None))
@@ -351,7 +364,7 @@ class _Search(Record):
         issue = self.blame.issue
         corrections = [correction for each in replacements for correction in each.corrections]
         trial = change.trial(corrections, in_all_orders=True)
-        if not is_gone(issue, change.result.assessment, trial.assessment):
+        if not is_issue_gone(issue, change.result.assessment, trial.assessment):
             return None
         self.tried.append(TriedCorrection(kind, replacements, issue, change.result, trial))
         return self.tried[-1]
@@ -382,14 +395,14 @@ def _correct_key_or_quotes(part: ChangePart) -> Iterator[ReplacedPart]:
     # A correction without a value leaves the field out.
     removal = FieldCorrection(part.name, part.line, part.path)
     for refusal in part.write.mistakes:
-        if path_of(refusal.path) != part.path:
+        if path_from_steps(refusal.path) != part.path:
             continue
         if refusal.is_superfluous:
             yield ReplacedPart(part, (removal,))
         elif refusal.meant and part.new is not None:
-            intended = replace(removal, path=path_of(refusal.meant), value=part.new)
+            intended = replace(removal, path=path_from_steps(refusal.meant), value=part.new)
             if intended.path == part.path:  # the place is right, so the quotes are wrong
-                yield ReplacedPart(part, (replace(intended, value=part.requoted),))
+                yield ReplacedPart(part, (replace(intended, value=part.requoted_value),))
             else:
                 yield ReplacedPart(part, (intended, removal))
 
@@ -407,4 +420,4 @@ def _is_same_change(part: ChangePart, other: ChangePart) -> bool:
 
 def _without_list_items(path: Path) -> Path:
     """Return the path without the steps that choose an item of a list."""
-    return tuple(step for step in path if not is_item(step))
+    return tuple(step for step in path if not is_list_step(step))

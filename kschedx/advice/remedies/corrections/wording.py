@@ -26,14 +26,14 @@ from kschedx.changes.verdicts.blamed_part import BlamedPart
 from kschedx.changes.verdicts.risk import Doubt, Issue, Risk, RiskCode, RiskTopic, Verdict
 from kschedx.changes.verdicts.same_risk import grouped_risks, shared_clause
 from kschedx.diagnosis.rows.row import Label, Row, result_row
-from kschedx.model.api.json_patch import operations
+from kschedx.model.api.json_patch import diff_documents
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
 from kschedx.model.api.validation import format_path
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.printed_commands import compact_json, join_commands, kubectl
 from kschedx.model.cluster.references import ObjectIdentity, ObjectName
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.corrections import FieldCorrection, corrected
+from kschedx.replay.apiserver.corrections import FieldCorrection, apply_field_corrections
 from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.rollout import SimulatedRollout
 
@@ -60,7 +60,7 @@ class ReplacedPart(Record):
     def value(self) -> str:
         """The value that the fix writes, as text; empty if it is absent, long or secret."""
         value = self.corrections[0].value
-        return "" if value is None else self.part.shown(value)
+        return "" if value is None else self.part.value_as_text(value)
 
     @property
     def clause(self) -> str:
@@ -73,7 +73,7 @@ class ReplacedPart(Record):
             return self._clause_for_other_key()
         if correction.value is None:
             return f"leave {part.field} out of"
-        if correction.value == part.requoted:
+        if correction.value == part.requoted_value:
             in_or_without = "in" if isinstance(correction.value, str) else "without"
             return f"write {part.field} {in_or_without} quotes in"
         if not self.value:
@@ -108,8 +108,8 @@ def _describe_part(part: ChangePart, field: str) -> str:
         return f"{'deletes' if part.is_deletion else 'writes'} {part.name}"
     if part.new is None:
         return f"removes {field}"
-    old = part.shown(part.old)
-    new = part.shown(part.new)
+    old = part.value_as_text(part.old)
+    new = part.value_as_text(part.new)
     if part.old is None or not (old and new):
         verb = "sets" if part.old is None else "changes"
         return f"{verb} {field} to {new}" if new else f"{verb} {field}"
@@ -186,12 +186,12 @@ class TriedCorrection(Record, dict=True):
             return False
         return all(correction in edit.corrections for correction in _corrections(self.replacements))
 
-    def worded(self, candidate: Candidate) -> Fix:
+    def describe_fix(self, candidate: Candidate) -> Fix:
         """Return this correction's `candidate` as a finished fix, with action, diffs and result."""
         diffs = tuple(filter(None, map(_diff_for_object, self._by_object())))
         rows = (replace(diff.row, is_detail=index > 0) for index, diff in enumerate(diffs))
         fix = Fix.of(candidate).with_description(capitalized(candidate.message), rows)
-        return with_result(replace(fix, diffs=diffs), self.issue, self.before, self.after)
+        return with_result_rows(replace(fix, diffs=diffs), self.issue, self.before, self.after)
 
     def _by_object(self) -> Iterator[list[ReplacedPart]]:
         """Yield the replacements in each object."""
@@ -214,7 +214,7 @@ def rollout_outcome(issue: Issue, result: ChangeResult) -> Outcome | None:
     return workload_outcome(run, run.world.initial) if run and run.succeeds else None
 
 
-def with_result(fix: Fix, issue: Issue, before: ChangeResult, after: ChangeResult) -> Fix:
+def with_result_rows(fix: Fix, issue: Issue, before: ChangeResult, after: ChangeResult) -> Fix:
     """Return the fix with a Result row, and with rows on the risks that it adds or leaves.
 
     `before` is the assessment of the change as the user wrote it, and `after` is that with the fix.
@@ -286,7 +286,7 @@ def _limited_rows(label: Label, texts: list[str]) -> Iterator[Row]:
 
 def _describe_replacements(replacements: Sequence[ReplacedPart]) -> str:
     """Return one instruction for all the replacements, with the names of their objects."""
-    value_pairs = {(each.part.shown(each.part.new), each.value) for each in replacements}
+    value_pairs = {(each.part.value_as_text(each.part.new), each.value) for each in replacements}
     fields = {each.part.field for each in replacements}
     if len(fields) > 1 and len(value_pairs) == 1:
         # The same wrong value is in several fields. A field that is only moved or renamed keeps
@@ -323,7 +323,7 @@ def _step_for_object(replacements: Sequence[ReplacedPart], edit: CorrectChange) 
     if manifests is None:
         return step
     target = ObjectIdentity(*replacements[0].part.name.parts)
-    return replace(step, target=target, patch=tuple(operations(*manifests)))
+    return replace(step, target=target, patch=tuple(diff_documents(*manifests)))
 
 
 def _diff_for_object(replacements: Sequence[ReplacedPart]) -> Diff | None:
@@ -346,7 +346,9 @@ def _old_and_new_manifest(replacements: Sequence[ReplacedPart]) -> tuple[Any, An
         corrected_field = replace(replacement.part, path=correction.path)
         if not all(map(corrected_field.may_show, (replacement.part.new, correction.value))):
             return None
-    return dict(manifest), corrected(dict(manifest), part.name, _corrections(replacements))
+    return dict(manifest), apply_field_corrections(
+        dict(manifest), part.name, _corrections(replacements)
+    )
 
 
 def keep_volumes(parts: Sequence[ChangePart], cluster: Snapshot) -> Iterator[Candidate]:

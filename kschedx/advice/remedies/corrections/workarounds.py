@@ -16,18 +16,18 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import Wording
-from kschedx.advice.edits.manual import APPLY, WorkAroundRefusal
+from kschedx.advice.edits.manual import APPLY_MANIFESTS_STEP, WorkAroundRefusal
 from kschedx.advice.remedies.corrections.old_value import keep_old_value
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import Record, replace
 from kschedx.changes.deploy.manifests.plan import ApplyPlan, delete_objects, without_pods_of
 from kschedx.changes.deploy.manifests.simulated import ManifestApply, SimulatedApply
 from kschedx.changes.deploy.target import NEW, Target
-from kschedx.changes.detection.refusals.claim_expansion import expansion_of
+from kschedx.changes.detection.refusals.claim_expansion import plan_claim_expansion
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.selectors import SelectorError, parse
+from kschedx.model.api.selectors import SelectorError, parse_label_selector
 from kschedx.model.api.storage import SHARED_MODES, PersistentVolumeClaim
 from kschedx.model.api.workloads.rollable import Rollable, as_rollable
 from kschedx.model.api.workloads.workload import Workload
@@ -71,11 +71,11 @@ class _Workaround(Record):
         steps = [replace(step, command=command).instructions for command in self.commands]
         # The apply comes last, unless a command then has to delete the orphaned pods.
         apply_index = len(steps) - 1 if self.orphans else len(steps)
-        steps.insert(apply_index, APPLY)
+        steps.insert(apply_index, APPLY_MANIFESTS_STEP)
         fix = Candidate((step,), steps=tuple(steps), drawbacks=self.drawbacks, notes=self.rows)
         if world is None:
             return replace(fix, replayed=False)
-        context = Wording(world.initial.cluster, self.target.shown.namespace, Pod())
+        context = Wording(world.initial.cluster, self.target.shown_name.namespace, Pod())
         return replace(fix, context=context).with_outcome(read_outcome(world, self.target.owner))
 
 
@@ -88,7 +88,7 @@ def workarounds(plan: ApplyPlan, control_plane: ControlPlane) -> Mapping[ObjectN
     remaining: dict[ObjectName, list[_Workaround]] = {}
     for target in plan.targets:
         if choices := list(_possible_workarounds(target, plan)):
-            remaining[target.shown] = choices
+            remaining[target.shown_name] = choices
     if not remaining:
         return {}
 
@@ -115,7 +115,7 @@ def _plan_after_commands(plan: ApplyPlan, chosen: Mapping[ObjectName, _Workaroun
     deleted_without_pods = [
         target.before
         for target in plan.targets
-        if target.before and target.shown in orphans_by_workload
+        if target.before and target.shown_name in orphans_by_workload
     ]
     orphans = (
         replace(pod, metadata=replace(pod.metadata, owner_references=()))
@@ -123,7 +123,8 @@ def _plan_after_commands(plan: ApplyPlan, chosen: Mapping[ObjectName, _Workaroun
         for pod in pods
     )
     targets = tuple(
-        chosen[target.shown].target if target.shown in chosen else target for target in plan.targets
+        chosen[target.shown_name].target if target.shown_name in chosen else target
+        for target in plan.targets
     )
     before = delete_objects(plan.before, deleted_without_pods).with_objects(orphans)
     # Unlike a deploy tool, the commands wait until the pods that they delete are gone.
@@ -139,7 +140,7 @@ def _works(workaround: _Workaround, applied: SimulatedApply) -> bool:
     A workaround that keeps the old pods beside the new ones also fails if any pod is evicted.
     """
     evicts_pods = bool(workaround.orphans and applied.world.evictions)
-    is_admitted = workaround.target.shown not in applied.scenario.refused
+    is_admitted = workaround.target.shown_name not in applied.scenario.refused
     return is_admitted and applied.all_run([workaround.target]) and not evicts_pods
 
 
@@ -152,7 +153,9 @@ def _as_fix(workaround: _Workaround, applied: SimulatedApply) -> Candidate:
     is_decided = applied.world.settled and workload_and_pods.isdisjoint(applied.world.not_checked)
     if _works(workaround, applied) or not is_decided:
         return workaround.candidate(applied.world if is_decided else None)
-    note = f"the pods would not become Ready if you recreated the {workaround.target.shown.kind}"
+    note = (
+        f"the pods would not become Ready if you recreated the {workaround.target.shown_name.kind}"
+    )
     return keep_old_value(Row(Label.NOTE, note))
 
 
@@ -179,7 +182,7 @@ def _strategy_patches(target: Target, plan: ApplyPlan) -> Iterator[_Workaround]:
     if any(invalid.field.endswith(".type") for invalid in target.refused):
         return  # the patch would be refused too
     written = plan.manifests.written.original(target.item)
-    name = target.shown
+    name = target.shown_name
     for invalid in target.refused:
         if not invalid.has_workaround or value_at(written, invalid.field):
             continue
@@ -206,7 +209,7 @@ def _with_claim_expansion(
     new = as_rollable(manifest)
     if old is None or new is None:
         return workaround
-    rows, commands = expansion_of(old, new, plan.before)
+    rows, commands = plan_claim_expansion(old, new, plan.before)
     action = workaround.action
     if commands:
         action = f"Expand the existing claims, and {action[:1].lower()}{action[1:]}"
@@ -223,7 +226,7 @@ def _recreations(
 ) -> Iterator[_Workaround]:
     """Yield the ways to delete the stored object `before` and create it anew, gentlest first."""
     recreated = apply_defaults(manifest, plan.sync.release)
-    name = target.shown
+    name = target.shown_name
     as_new_object = Target(recreated, None, name, target.place, NEW)
     old = as_rollable(before)
     new = as_rollable(recreated)
@@ -297,7 +300,7 @@ def _recreations(
 
 def _recreate_job_or_pod(as_new_object: Target, before: Object) -> _Workaround:
     """Return the workaround for a kind that has no rollouts: to delete the stored object first."""
-    name = as_new_object.shown
+    name = as_new_object.shown_name
     action = f"Use another name, or delete the {name.kind} before you apply"
     command = kubectl("delete", *_kubectl_arguments(name), "--cascade=foreground")
     deletion = _Workaround(replace(as_new_object, replaces=before), action, (), (command,))
@@ -388,7 +391,7 @@ def _claim_names(workload: Rollable) -> set[str]:
 def _selects_old_pods(new: Rollable, old: Rollable) -> bool:
     """Return whether the new selector matches the labels of the old pods."""
     try:
-        return parse(new.selector).matches(old.template.metadata.labels)
+        return parse_label_selector(new.selector).matches(old.template.metadata.labels)
     except SelectorError:
         return False
 

@@ -16,9 +16,9 @@ from kschedx.advice.edits.manual import NO_FIX, ManualStep
 from kschedx.advice.remedies.autoscaler.pools import has_pool_fix, pool_fixes
 from kschedx.advice.remedies.diagnosis_steps.common_steps import advise_waiting
 from kschedx.advice.remedies.new_nodes.manual import (
-    for_quota,
-    for_unknown_maximum,
-    with_node_pool_remedy,
+    with_cloud_quota_advice,
+    with_node_pool_diff,
+    with_pool_maximum_command,
 )
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
@@ -89,14 +89,14 @@ def autoscaler_held_back_steps(
     )
     if obstacle == Obstacle.FAULT and _known_fault(scale_up) is None:
         # No repair is known, so the step only says where to look.
-        step = replace(step, notes=(NO_FIX,), result="", changes=False, always=True)
+        step = replace(step, notes=(NO_FIX,), result="", changes=False, is_always_shown=True)
     if any(fixes.limit_hit for fixes in pool_fixes(evidence).values()):
         step = replace(step, why_untested="the search for a value that is enough was cut short")
     event_is_about_group = scale_up.event is not None and not scale_up.event.is_cluster_limit
     if obstacle == Obstacle.LIMIT and event_is_about_group and _only_pool_without_room(evidence):
-        step = for_unknown_maximum(step, shortage_of(evidence).closest, evidence)
-    step = with_node_pool_remedy(step, scale_up, evidence)
-    yield for_quota(step, scale_up, evidence)
+        step = with_pool_maximum_command(step, shortage_of(evidence).closest_node, evidence)
+    step = with_node_pool_diff(step, scale_up, evidence)
+    yield with_cloud_quota_advice(step, scale_up, evidence)
 
 
 def _confirming_command(
@@ -121,7 +121,7 @@ def _may_recover_soon(evidence: Evidence) -> bool:
 
 def _known_fault(scale_up: ScaleUpReport) -> Why | None:
     """Return Karpenter's fault if it has a known repair, and otherwise None."""
-    nearest = scale_up.forecast.nearest
+    nearest = scale_up.forecast.likeliest_group
     cause = scale_up.forecast.trouble or (nearest.reason if nearest else None)
     return cause.why if cause is not None and cause.why in _KARPENTER_FAULTS else None
 
@@ -132,11 +132,11 @@ def _describe_action(
     """Return the instruction that removes the obstacle, with the name of the group if known."""
     template = OBSTACLE_STEPS[Obstacle(diagnosis.obstacle)]
     # `scale_up.groups` is the autoscaler's word for a group: "NodePool" or "node group".
-    group = f"a {scale_up.groups} that suits the pod"
+    group = f"a {scale_up.group_noun} that suits the pod"
     if scale_up.event is None and scale_up.nearest is not None:
-        group = f"{scale_up.groups} {scale_up.nearest.name}"
+        group = f"{scale_up.group_noun} {scale_up.nearest.name}"
     elif diagnosis.autoscaler != KARPENTER and (name := _only_pool_without_room(evidence)):
-        group = f"{scale_up.groups} {name}, or of another one that suits the pod"
+        group = f"{scale_up.group_noun} {name}, or of another one that suits the pod"
     if (fault := _known_fault(scale_up)) is not None:
         template = _KARPENTER_FAULTS[fault]
 
@@ -155,7 +155,11 @@ def _higher_maximum_was_tried(evidence: Evidence) -> bool:
     outcome = evidence.waiting_outcome
     lacks_node = outcome is None or bool(outcome.stop and outcome.stop.code is StopCode.NO_NODE)
     are_groups_known = scale_up.event is None and bool(scale_up.forecast.suitable_groups)
-    return are_groups_known and lacks_node and bool(evidence.autoscaler and evidence.waiting)
+    return (
+        are_groups_known
+        and lacks_node
+        and bool(evidence.autoscaler and evidence.waiting_simulations)
+    )
 
 
 def _capacity_quota(evidence: Evidence) -> str:

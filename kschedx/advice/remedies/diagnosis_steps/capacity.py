@@ -11,14 +11,14 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from kschedx.advice.commands.stopping import with_stop
+from kschedx.advice.commands.stopping import with_stop_command
 from kschedx.advice.edits.manual import ManualStep, reading_step
 from kschedx.advice.kubectl import checks
 from kschedx.advice.kubectl.checks import Check
 from kschedx.advice.kubectl.diffs import field_diff
 from kschedx.advice.remedies.diagnosis_steps.common_steps import advise_waiting
 from kschedx.advice.remedies.diagnosis_steps.own_spec import (
-    template_of,
+    template_diff_heading,
 )
 from kschedx.advice.remedies.new_nodes.manual import (
     more_addresses_step,
@@ -34,7 +34,7 @@ from kschedx.diagnosis.explain.diagnoses.capacity.full import (
     NodesFull,
     PreemptionRefused,
     ResourceUsedUp,
-    deciding_defaults,
+    limit_range_filling_node,
 )
 from kschedx.diagnosis.explain.diagnoses.capacity.lacks_room import (
     shortage_of,
@@ -85,10 +85,10 @@ def resource_used_up_steps(diagnosis: ResourceUsedUp, evidence: Evidence) -> Ite
         (Row(Label.HARM, "a stopped workload is down, and loses its unfinished work"),),
         result=f"the {evidence.unit(diagnosis.resource).noun} that it holds can go to the pod",
         remedy=RemedyKind.STOP_OTHER,
-    ).with_check(checks.node_state(shortage.closest, "the age of the pods that hold it"))
+    ).with_check(checks.node_state(shortage.closest_node, "the age of the pods that hold it"))
     # The command is for the first of these workloads.
     pods = [pod for pod in holding_pods if evidence.workload_of(pod) == other_workloads[0]]
-    yield with_stop(step, pods, evidence.snapshot)
+    yield with_stop_command(step, pods, evidence.snapshot)
 
 
 def _holding_pods(shortage: Shortage, evidence: Evidence) -> list[Pod]:
@@ -109,7 +109,7 @@ def _holding_workloads(shortage: Shortage, evidence: Evidence) -> list[str]:
 
 def nodes_full_steps(diagnosis: NodesFull, evidence: Evidence) -> Iterator[ManualStep]:
     """Yield the advice to lower the default requests that fill a node, or a large pod's request."""
-    if defaults := deciding_defaults(shortage_of(evidence), evidence):
+    if defaults := limit_range_filling_node(shortage_of(evidence), evidence):
         limit_range, _ = defaults
         yield ManualStep(
             f"Lower the default {diagnosis.resource} request of {limit_range}, "
@@ -124,7 +124,7 @@ def nodes_full_steps(diagnosis: NodesFull, evidence: Evidence) -> Iterator[Manua
             remedy=RemedyKind.CORRECT_VALUE,
         ).with_check(
             Check(
-                kubectl("top", "pods", checks.EVERYWHERE),
+                kubectl("top", "pods", checks.ALL_NAMESPACES_FLAG),
                 "pods that use far less than the default",
             )
         )
@@ -137,7 +137,7 @@ def _step_for_large_neighbour(shortage: Shortage, evidence: Evidence) -> Iterato
     This is a guess. It is made only if that pod would keep at least half of its request.
     """
     resource = shortage.resource
-    node = evidence.cluster.nodes[shortage.closest]
+    node = evidence.cluster.nodes[shortage.closest_node]
     is_pinned = len(evidence.cluster.nodes) > 1 and HOSTNAME in evidence.pod.spec.node_selector
     if not is_pinned or shortage.resources not in ((CPU,), (MEMORY,)) or not node.pods:
         return
@@ -163,7 +163,7 @@ def _step_for_large_neighbour(shortage: Shortage, evidence: Evidence) -> Iterato
     highest_that_helps = scheduler_amount(resource, old_request) - missing
     new_request = max(round_amounts(resource, 0, highest_that_helps + 1), default=0)
     diff = field_diff(
-        template_of(largest.pod, evidence),
+        template_diff_heading(largest.pod, evidence),
         f"spec.containers[{container.name}].resources.requests.{resource}",
         old_request,
         format_exact(resource, new_request),
@@ -197,7 +197,9 @@ def no_pod_slot_steps(diagnosis: NoPodSlot, evidence: Evidence) -> Iterator[Manu
         )
         yield replace(step, remedy=RemedyKind.STOP_OTHER, repairs_cause=True)
     if diagnosis.by_addresses:
-        yield more_addresses_step(evidence.cluster.nodes[shortage_of(evidence).closest], evidence)
+        yield more_addresses_step(
+            evidence.cluster.nodes[shortage_of(evidence).closest_node], evidence
+        )
 
 
 def _are_ordinary_replicas(pods: Sequence[Pod], evidence: Evidence) -> bool:

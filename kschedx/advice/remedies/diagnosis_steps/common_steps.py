@@ -95,7 +95,7 @@ def recreate_step(
     make_step = partial(ManualStep, result=result, remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM)
     if owner is None:
         # Nothing recreates this pod, so the command has to do it, or else the user.
-        command = recreate_command(pod, (), evidence.snapshot) if evidence.exists else ""
+        command = recreate_command(pod, (), evidence.snapshot) if evidence.pod_exists else ""
         if not command:
             check = checks.manifest(
                 "pod", pod.key, "its manifest. Save it, as it has no controller"
@@ -135,7 +135,7 @@ def edit_step(
     )
 
 
-def inclusion_steps(
+def steps_to_run_daemon_on_node(
     action: str, workload: Workload, node: NodeView, result: str = "", proviso: str = ""
 ) -> Iterator[ManualStep]:
     """Yield the advice that lets a DaemonSet run on a node which it excludes.
@@ -197,7 +197,7 @@ def events_step(evidence: Evidence, action: str = "Read the pod's events") -> Ma
     return reading_step(action, describe_command(evidence.pod), look_for="the newest Warning")
 
 
-def last_check(evidence: Evidence) -> Check:
+def fallback_check(evidence: Evidence) -> Check:
     """Return where to look for the cause of a pod's state, if nothing more is known."""
     pod = evidence.pod
     if pod.spec.node_name:
@@ -212,14 +212,14 @@ def last_resort_steps(evidence: Evidence) -> Iterator[ManualStep]:
     if pod.spec.node_name or situation in _NEEDS_NO_STEP or evidence.gets_new_node:
         return
     shortage = evidence.shortage
-    rejections = evidence.funnel.left
+    rejections = evidence.funnel.remaining_groups
     if shortage is not None and not shortage.too_small:
         room = "a pod slot" if shortage.resource == PODS else evidence.unit(shortage.resource).noun
         yield ManualStep(
-            f"Free {room} on {shortage.closest}",
+            f"Free {room} on {shortage.closest_node}",
             (Row(Label.ASK, "the owners of its pods, which of them can shrink or end"),),
             result="the pod is scheduled there",
-            confirm=kubectl("describe", "node", shortage.closest),
+            confirm=kubectl("describe", "node", shortage.closest_node),
             look_for="its largest pods, under Non-terminated Pods",
             remedy=RemedyKind.STOP_OTHER,
         )
@@ -236,22 +236,22 @@ def last_resort_steps(evidence: Evidence) -> Iterator[ManualStep]:
         yield events_step(evidence, "Read the pod's events, where its scheduler may say more")
 
 
-def with_command(manual: ManualStep, edit: Edit, evidence: Evidence) -> ManualStep:
+def with_command_of_edit(manual: ManualStep, edit: Edit, evidence: Evidence) -> ManualStep:
     """Give a manual step the command that makes an edit.
 
     The step also gets notes on what the command recreates, and on where else to make the change so
     that no operator or deploy tool reverts it.
     """
     from kschedx.advice.commands.lasting import make_lasting
-    from kschedx.advice.wording.step_rows import place_rows
+    from kschedx.advice.wording.step_rows import step_consequence_rows
 
     wording = Wording(evidence.cluster, evidence.pod.namespace, evidence.pod)
     lasting = make_lasting(edit.linked_step(evidence.pod, evidence.cluster), wording)
-    notes = *manual.notes, *place_rows([lasting], wording), *lasting.owner_rows
+    notes = *manual.notes, *step_consequence_rows([lasting], wording), *lasting.owner_rows
     return replace(manual, command=lasting.step.command, notes=notes)
 
 
-def check_step(actor: Actor) -> ManualStep:
+def check_component_step(actor: Actor) -> ManualStep:
     """Return the advice to check a component that the pod waits for, such as a CSI driver.
 
     The component is not known to be broken. The step shows its log if its pod is identified, or
@@ -270,7 +270,7 @@ def check_step(actor: Actor) -> ManualStep:
         notes.append(ASK_PROVIDER)
     action = f"Check that {name} runs, and read its log"
     command = describe_command(lease) if lease is not None else ""
-    if known.follows_kubernetes and not command:
+    if known.is_part_of_kubernetes and not command:
         command = kubectl("describe", "lease", known.lease, "-n", "kube-system")
     if command:
         return reading_step(action, command, *notes, look_for="a Renew Time of seconds ago")

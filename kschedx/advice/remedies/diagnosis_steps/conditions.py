@@ -15,12 +15,12 @@ from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.edit import Edits, PodEdit
 from kschedx.advice.edits.nodes import RemoveTaint
 from kschedx.advice.edits.placement import AddNodeSelector, AddToleration, DropNodeSelector
-from kschedx.advice.remedies.autoscaler.pools import has_pool_fix, is_up_to
+from kschedx.advice.remedies.autoscaler.pools import adds_autoscaled_node, has_pool_fix
 from kschedx.advice.remedies.diagnosis_steps.table import proposer_for
-from kschedx.advice.remedies.diagnosis_steps.unknown_fields import may_offer
+from kschedx.advice.remedies.diagnosis_steps.unknown_fields import is_provable_edit
 from kschedx.advice.remedies.new_nodes.models import is_in_dead_zone
 from kschedx.advice.trials.facts import ProblemFacts
-from kschedx.diagnosis.explain.leads.actors import SAYS_TEMPORARY
+from kschedx.diagnosis.explain.leads.actors import TEMPORARY_TAINT_WORDS
 from kschedx.diagnosis.explain.rejections.funnel import FunnelStage
 from kschedx.model.api.optional import KUEUE_WORKLOAD
 from kschedx.model.cluster.needs import NeedKind
@@ -49,7 +49,7 @@ def _for_waiting_pod(
 
 
 @_for_waiting_pod
-def misses_cause(edits: Edits, investigation: Investigation) -> bool:
+def is_useless_for_diagnosis(edits: Edits, investigation: Investigation) -> bool:
     """Return whether the diagnosis rules the edits out, even if the pod then gets a node."""
     return not proposer_for(investigation.diagnosis).allows(edits)
 
@@ -57,11 +57,11 @@ def misses_cause(edits: Edits, investigation: Investigation) -> bool:
 @_for_waiting_pod
 def is_unprovable(edits: Edits, investigation: Investigation) -> bool:
     """Return whether the input, such as pasted text, lacks the fields to prove that edits work."""
-    return not all(may_offer(edit, investigation.evidence) for edit in edits)
+    return not all(is_provable_edit(edit, investigation.evidence) for edit in edits)
 
 
 @_for_waiting_pod
-def is_up_to_autoscaler(edits: Edits, investigation: Investigation) -> bool:
+def interferes_with_autoscaler(edits: Edits, investigation: Investigation) -> bool:
     """Return whether the edits add a node by hand, although that is an autoscaler's job."""
     evidence = investigation.evidence
     autoscaler = evidence.autoscaler
@@ -76,7 +76,7 @@ def is_up_to_autoscaler(edits: Edits, investigation: Investigation) -> bool:
     # With a `reason`, the autoscaler considers no pool at all for this pod.
     if autoscaler is None or (scale_up is not None and scale_up.reason):
         return False
-    return any(is_up_to(autoscaler, edit, evidence.cluster) for edit in edits)
+    return any(adds_autoscaled_node(autoscaler, edit, evidence.cluster) for edit in edits)
 
 
 @_for_waiting_pod
@@ -87,15 +87,15 @@ def bypasses_fault(edits: Edits, investigation: Investigation) -> bool:
     lead = investigation.decisive_lead
     if _adds_node(edits) and is_one_computer(evidence.cluster):
         # A second machine is no fix if only the state of the single one keeps the pod out.
-        return {group.stage for group in evidence.funnel.left} == {FunnelStage.STATE}
+        return {group.stage for group in evidence.funnel.remaining_groups} == {FunnelStage.STATE}
     # A startup taint keeps pods off a node until an agent has prepared it.
     taint_keys = (edit.taint.key for edit in edits if isinstance(edit, AddToleration | RemoveTaint))
-    if lead and lead.need is NeedKind.TAINT and any(map(SAYS_TEMPORARY.search, taint_keys)):
+    if lead and lead.need is NeedKind.TAINT and any(map(TEMPORARY_TAINT_WORDS.search, taint_keys)):
         return True
     return any(is_in_dead_zone(edit, evidence.cluster) for edit in edits)
 
 
-def misses_pod(candidate: Candidate, problem: ProblemFacts) -> bool:
+def does_not_reach_pod(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether a fix changes the pod's template, but the pod would not get that change."""
     if problem.investigation is None or candidate.repairs_cause:
         return False
@@ -106,10 +106,12 @@ def misses_pod(candidate: Candidate, problem: ProblemFacts) -> bool:
     if edited_pods and (problem.has_outdated_template or service_of(pod)):
         return True
     # Where the pod differs from its template, something else sets the field, such as a webhook.
-    return any(evidence.template_differences.touched_by(pod, edited) for edited in edited_pods)
+    return any(
+        evidence.template_differences.are_affected_by_edit(pod, edited) for edited in edited_pods
+    )
 
 
-def changes_flavor(candidate: Candidate, problem: ProblemFacts) -> bool:
+def changes_kueue_selector(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether a fix changes a nodeSelector key that Kueue sets from a ResourceFlavor."""
     keys = {
         edit.key
@@ -120,9 +122,9 @@ def changes_flavor(candidate: Candidate, problem: ProblemFacts) -> bool:
         return False
     if not problem.cluster.snapshot.all(KUEUE_WORKLOAD.if_loaded):
         return False
-    from kschedx.diagnosis.explain.kueue.owners import QueuedIndex
+    from kschedx.diagnosis.explain.kueue.owners import QueuedJobIndex
 
-    return not keys.isdisjoint(QueuedIndex(problem.cluster.snapshot).flavor_labels(problem.pod))
+    return not keys.isdisjoint(QueuedJobIndex(problem.cluster.snapshot).flavor_labels(problem.pod))
 
 
 def _adds_node(edits: Edits) -> bool:

@@ -14,7 +14,7 @@ from kschedx.advice.edits.corrections import CorrectValue
 from kschedx.advice.edits.edit import KUBELET
 from kschedx.advice.edits.manual import ManualStep, reading_step
 from kschedx.advice.kubectl import checks
-from kschedx.advice.kubectl.diffs import Diff, diff_of, field_diff, new_object
+from kschedx.advice.kubectl.diffs import Diff, diff_of, field_diff, new_object_diff
 from kschedx.advice.remedies.diagnosis_steps.common_steps import (
     advise_waiting,
     edit_step,
@@ -25,7 +25,7 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.similar import closest_names
 from kschedx.base.words import join_few_names
 from kschedx.diagnosis.explain.diagnoses.devices.claims import (
-    OF_DRIVER,
+    DRIVER_CAUSE_CODES,
     DeviceClaimFull,
     DeviceClaimNotCreated,
     DeviceClaimUnusable,
@@ -82,13 +82,13 @@ def device_claim_not_created_steps(
         yield edit_step(edit, evidence)
     if diagnosis.exists is False:  # None means that the templates were not read
         action = f"Create ResourceClaimTemplate {diagnosis.template} in namespace {pod.namespace}"
-        diff = new_object(
+        diff = new_object_diff(
             "ResourceClaimTemplate", diagnosis.template, _EXAMPLE_CLAIM_SPEC, "spec.spec"
         )
         yield ManualStep(
             action, result="the pod gets its claim", remedy=RemedyKind.CREATE_MISSING, diff=diff
         ).with_check(
-            checks.get("resourceclaimtemplates", checks.EVERYWHERE, look_for="one to copy")
+            checks.get("resourceclaimtemplates", checks.ALL_NAMESPACES_FLAG, look_for="one to copy")
         )
 
 
@@ -149,7 +149,9 @@ def device_claim_unusable_steps(
 
     namespace, _, name = diagnosis.claim.partition("/")
     diff_by_cause = {
-        devices.DeviceClaimNotFound.code: new_object("ResourceClaim", name, _EXAMPLE_CLAIM_SPEC),
+        devices.DeviceClaimNotFound.code: new_object_diff(
+            "ResourceClaim", name, _EXAMPLE_CLAIM_SPEC
+        ),
         devices.MappedClaimInUse.code: _own_claim_diff(diagnosis.claim, evidence),
     }
     action = _ACTION_BY_CAUSE.get(cause, "Correct ResourceClaim {name}, and create it again")
@@ -159,7 +161,7 @@ def device_claim_unusable_steps(
         look_for=f"the state of {name}",
         diff=diff_by_cause.get(cause),
         # For a fault of the driver, the step only reads a log, and so promises no result.
-        result="" if cause in OF_DRIVER else "the scheduler can use the pod's claim",
+        result="" if cause in DRIVER_CAUSE_CODES else "the scheduler can use the pod's claim",
         remedy=RemedyKind.CREATE_MISSING,
     )
 

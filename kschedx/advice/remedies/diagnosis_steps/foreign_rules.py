@@ -49,7 +49,7 @@ def foreign_rule_step(foreign: ForeignRule, evidence: Evidence) -> ManualStep | 
         note = f"if the new pod differs from the template too, {source}"
         return recreate_step(evidence, Row(Label.NOTE, note))
     verb = "adds" if foreign.added else "removes"
-    return webhook_step(
+    return change_webhook_step(
         f"Change any webhook or policy that {verb} the {foreign.rule.words}, and recreate the pod"
     )
 
@@ -76,7 +76,7 @@ def _operator_step(foreign: ForeignRule, evidence: Evidence) -> ManualStep:
             "change the webhook, policy or setting of the operator that adds it"
         )
         return recreate_step(evidence, Row(Label.NOTE, note))
-    return webhook_step(
+    return change_webhook_step(
         "Change the webhook, policy or setting of the operator that adds "
         f"the {foreign.rule.words}, and recreate the pod"
     )
@@ -89,12 +89,12 @@ def _owner_check(evidence: Evidence) -> Check:
     operator.
     """
     if (owner := operator_of_pod(evidence.pod, evidence.snapshot)) is None:
-        return checks.get("deployments", checks.EVERYWHERE, look_for="the operator")
+        return checks.get("deployments", checks.ALL_NAMESPACES_FLAG, look_for="the operator")
     kind = f"{owner.kind.partition('.')[0].lower()}.{owner.group}"
     return checks.manifest(kind, f"{evidence.pod.namespace}/{owner.name}", "that rule")
 
 
-def webhook_step(action: str) -> ManualStep:
+def change_webhook_step(action: str) -> ManualStep:
     """Return a step with this instruction, and a command that lists the mutating webhooks."""
     return ManualStep(
         action,
@@ -115,12 +115,12 @@ def clear_annotation_step(annotation: str, evidence: Evidence) -> ManualStep:
     key = annotation or OPENSHIFT_SELECTOR
     commands = [kubectl("annotate", "namespace", pod.namespace, f"{key}=", "--overwrite")]
     # Nothing would recreate a pod without a controller, so no command deletes such a pod.
-    deletes_pod = pod.metadata.controller and evidence.exists
+    deletes_pod = pod.metadata.controller and evidence.pod_exists
     if deletes_pod:
         commands.append(delete_command([pod.key]))
 
     action = f"Empty the namespace's annotation {key}"
-    if evidence.exists:
+    if evidence.pod_exists:
         action += ", and recreate the pod"
     if not annotation:
         action += f", if the rule comes from {OPENSHIFT_DEFAULT}"

@@ -23,14 +23,14 @@ from kschedx.advice.remedies.diagnosis_steps.common_steps import (
     recreate_step,
 )
 from kschedx.advice.remedies.diagnosis_steps.kubelet_errors import (
-    advice_step,
-    change_diff,
     image_check,
-    step_for,
+    spec_correction_diff,
+    step_for_error,
+    step_from_advice_table,
 )
-from kschedx.advice.remedies.diagnosis_steps.own_spec import container_field, spec_diff
+from kschedx.advice.remedies.diagnosis_steps.own_spec import container_path, spec_diff
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
-from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import save_step
+from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import save_objects_step
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import capitalized
@@ -43,17 +43,17 @@ from kschedx.diagnosis.explain.diagnoses.kubelet.containers import (
     MissingConfiguration,
     WrongPlatform,
     missing_pull_secret,
-    selects,
+    selects_node_label,
 )
 from kschedx.diagnosis.explain.diagnoses.kubelet.no_error import (
     KubeletSilent,
     NotStarted,
     OwnNodeDown,
-    is_export,
+    comes_from_manifest,
     why_kubelet_missed_pod,
 )
 from kschedx.diagnosis.explain.diagnoses.kubelet.not_pending import (
-    SCHEDULER_CHECKS,
+    REASONS_SCHEDULER_CHECKS,
     BeingDeleted,
     HasANode,
     RejectedByKubelet,
@@ -64,7 +64,7 @@ from kschedx.diagnosis.explain.diagnoses.kubelet.sandbox import (
     SandboxNotCreated,
     VolumeNotMounted,
     failed_plugin,
-    may_be_plugin,
+    may_be_pod_of_failed_plugin,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.rows.row import Label, Row
@@ -72,7 +72,7 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import MEMORY, scheduler_amount
 from kschedx.model.cluster.claims import claim_name
-from kschedx.model.cluster.events import Reported, latest_event
+from kschedx.model.cluster.events import ReportedMessage, latest_event
 from kschedx.model.cluster.health import fault_of
 from kschedx.model.cluster.needs import RETRY_SECONDS
 from kschedx.model.cluster.node_kinds import is_one_computer
@@ -103,7 +103,7 @@ def volume_not_mounted_steps(
     diagnosis: VolumeNotMounted, evidence: Evidence
 ) -> Iterator[ManualStep]:
     result = "the kubelet mounts the volume"
-    if repeated := progress_of(evidence).repeated:
+    if repeated := progress_of(evidence).repeated_claim:
         # The pod lists one claim under several volume names, and the kubelet mounts only one.
         action = f"Keep one volume for claim {repeated.claim}, and name it in all these mounts"
         diff = _one_volume_diff(repeated, evidence)
@@ -120,7 +120,7 @@ def volume_not_mounted_steps(
             look_for=f"the volume on another node than {diagnosis.node}",
         )
     else:
-        yield advice_step(MOUNT_ADVICE, evidence, result)
+        yield step_from_advice_table(MOUNT_ADVICE, evidence, result)
 
 
 def _one_volume_diff(repeated: RepeatedClaim, evidence: Evidence) -> Diff:
@@ -154,13 +154,13 @@ def no_ip_address_steps(diagnosis: NoIpAddress, evidence: Evidence) -> Iterator[
         risk = Row(Label.HARM, "if a running pod's address is released, two pods may get it")
         list_addresses = checks.node_pods(diagnosis.node, "the addresses in use, which must stay")
         how_to_release = ADDRESS_PLUGINS[diagnosis.phrase].release
-        yield step_for(evidence, how_to_release, list_addresses, risk, result=result)
+        yield step_for_error(evidence, how_to_release, list_addresses, risk, result=result)
         action = "Widen the range, if running pods hold all addresses"
         yield ManualStep(action, result=result, remedy=RemedyKind.RAISE_LIMIT).with_check(
             checks.columns("nodes", RANGES=".spec.podCIDRs", look_for="the size of the ranges")
         )
         return
-    yield step_for(
+    yield step_for_error(
         evidence,
         "Add addresses, if the node's subnet or pod range is full",
         checks.node_pods(diagnosis.node, "the pod of the network plugin, and the addresses in use"),
@@ -182,8 +182,10 @@ def sandbox_not_created_steps(
     diagnosis: SandboxNotCreated, evidence: Evidence
 ) -> Iterator[ManualStep]:
     event = symptom_of(evidence)
-    if may_be_plugin(evidence):  # the pod has the name of the CNI plugin that fails for it
-        yield step_for(
+    if may_be_pod_of_failed_plugin(
+        evidence
+    ):  # the pod has the name of the CNI plugin that fails for it
+        yield step_for_error(
             evidence,
             f"Remove {failed_plugin(event)} from /etc/cni/net.d on {diagnosis.node} and restart "
             "its kubelet, if this pod sets up that plugin and so waits for itself",
@@ -199,7 +201,7 @@ def sandbox_not_created_steps(
     if not is_about_token:
         del table[Meaning.DENIED]
     plugin = f"the network plugin {failed_plugin(event)}".rstrip()
-    yield advice_step(table, evidence, SANDBOX_CREATED, plugin)
+    yield step_from_advice_table(table, evidence, SANDBOX_CREATED, plugin)
 
 
 # The fixes for a container that lacks its image, cannot be created, or does not finish.
@@ -207,7 +209,7 @@ def sandbox_not_created_steps(
 
 def _correct_container_step(action: str, check: Check, evidence: Evidence) -> ManualStep:
     """Return the advice to change a container in the pod's template."""
-    step = step_for(evidence, action, check, result=CONTAINER_STARTS, in_template=True)
+    step = step_for_error(evidence, action, check, result=CONTAINER_STARTS, in_template=True)
     return replace(step, remedy=RemedyKind.CORRECT_VALUE)
 
 
@@ -228,7 +230,7 @@ def _with_pull_secret(step: ManualStep, evidence: Evidence) -> ManualStep:
 
 
 def image_not_pulled_steps(diagnosis: ImageNotPulled, evidence: Evidence) -> Iterator[ManualStep]:
-    pull_step = advice_step(PULL_ADVICE, evidence, "the node gets the image")
+    pull_step = step_from_advice_table(PULL_ADVICE, evidence, "the node gets the image")
     meaning = symptom_of(evidence).meaning
     lacks_credentials = meaning is Meaning.DENIED or (
         meaning is Meaning.ABSENT_OR_DENIED and missing_pull_secret(evidence)
@@ -263,7 +265,7 @@ def wrong_platform_steps(diagnosis: WrongPlatform, evidence: Evidence) -> Iterat
     platform = diagnosis.os if diagnosis.os == WINDOWS else diagnosis.architecture
     values = [node.labels.get(key, platform) for node in evidence.snapshot.all(Node).values()]
     other_platforms = [value for value in values if value != platform]
-    if platform and other_platforms and not selects(evidence.pod, key):
+    if platform and other_platforms and not selects_node_label(evidence.pod, key):
         most_common = max(sorted(set(other_platforms)), key=other_platforms.count)
         # Without a report by the runtime, the mismatch is only inferred from the node's OS.
         proviso = "" if diagnosis.reported else ", unless the image is for Windows"
@@ -280,7 +282,7 @@ def wrong_platform_steps(diagnosis: WrongPlatform, evidence: Evidence) -> Iterat
             action, image_check(evidence, "the platforms that it has"), evidence
         )
         change = SpecCorrection("{container}.image", "{image}", "IMAGE_FOR_THIS_PLATFORM")
-        yield replace(step, diff=change_diff(change, evidence))
+        yield replace(step, diff=spec_correction_diff(change, evidence))
 
 
 def missing_configuration_steps(
@@ -301,7 +303,7 @@ def missing_configuration_steps(
     check = checks.get(f"{kind.lower()}s", *in_namespace, look_for="a similar name")
     if diagnosis.lacks_key and name:  # `describe` shows the keys of a Secret, but no value
         check = Check(kubectl("describe", kind.lower(), name, *in_namespace), "a similar key")
-    step = step_for(
+    step = step_for_error(
         evidence, action, check, result="the pod starts", remedy=RemedyKind.CREATE_MISSING
     )
     if diagnosis.lacks_key:
@@ -332,7 +334,7 @@ def memory_limit_too_low_steps(
     path = "resources.limits"
     if diagnosis.container:  # otherwise the limit is that of the whole pod
         target = f"container {diagnosis.container} in {target}"
-        path = f"{container_field(evidence.pod, diagnosis.container)}.{path}"
+        path = f"{container_path(evidence.pod, diagnosis.container)}.{path}"
     is_tiny = scheduler_amount(MEMORY, diagnosis.limit) < TINY_MEMORY_LIMIT
     new_limit = "64Mi" if is_tiny else "HIGHER_LIMIT"
     yield ManualStep(
@@ -350,13 +352,13 @@ def init_container_unfinished_steps(
     look_for = "why it fails" if diagnosis.fails else "the service or file that it waits for"
     action = f"Read the log of {diagnosis.container}"
     log = log_command(evidence.pod, diagnosis.container)
-    yield ManualStep(action, confirm=log, look_for=look_for, changes=False, always=True)
+    yield ManualStep(action, confirm=log, look_for=look_for, changes=False, is_always_shown=True)
 
 
 def container_not_created_steps(
     diagnosis: ContainerNotCreated, evidence: Evidence
 ) -> Iterator[ManualStep]:
-    step = advice_step(CONTAINER_ADVICE, evidence, CONTAINER_STARTS)
+    step = step_from_advice_table(CONTAINER_ADVICE, evidence, CONTAINER_STARTS)
     yield replace(step, remedy=RemedyKind.CORRECT_VALUE)
 
 
@@ -421,7 +423,7 @@ def not_started_steps(diagnosis: NotStarted, evidence: Evidence) -> Iterator[Man
 
     is_stuck = progress_of(evidence).seconds is not None and not diagnosis.pulling
     if is_stuck:
-        for step in deletion_steps(evidence):
+        for step in recreate_stuck_pod_steps(evidence):
             yield replace(step, is_guess=not has_clue)
     yield read_step
 
@@ -433,7 +435,7 @@ def _kubelet_log_step(evidence: Evidence, *notes: Row) -> ManualStep:
     return reading_step(action, "journalctl -u kubelet", *notes, look_for=lines)
 
 
-def deletion_steps(evidence: Evidence) -> tuple[ManualStep, ...]:
+def recreate_stuck_pod_steps(evidence: Evidence) -> tuple[ManualStep, ...]:
     """Return the advice to recreate the pod, as a tuple of one step.
 
     The tuple is empty for a static pod, and if the input omits fields and so may hide the cause.
@@ -442,18 +444,18 @@ def deletion_steps(evidence: Evidence) -> tuple[ManualStep, ...]:
     if (owner is not None and owner.kind == "Node") or evidence.snapshot.unknown:
         return ()
     risk = Row(Label.UNSURE, "the new pod may get stuck in the same way")
-    if evidence.pod.runs_its_containers:
+    if evidence.pod.all_containers_running:
         risk = Row(Label.HARM, "stops its running containers")
     return (recreate_step(evidence, risk),)
 
 
 def kubelet_silent_steps(diagnosis: KubeletSilent, evidence: Evidence) -> Iterator[ManualStep]:
     """Yield the advice for a pod whose kubelet has reported no status for its containers."""
-    if is_export(evidence):  # a manifest never has a status, so the real pod is needed
-        yield save_step(evidence.snapshot, "pods")
+    if comes_from_manifest(evidence):  # a manifest never has a status, so the real pod is needed
+        yield save_objects_step(evidence.snapshot, "pods")
         return
     if why_kubelet_missed_pod(evidence):
-        yield from deletion_steps(evidence)
+        yield from recreate_stuck_pod_steps(evidence)
     note = "if the log lacks the pod, restart the kubelet: containers keep running"
     yield _kubelet_log_step(evidence, Row(Label.NOTE, note))
 
@@ -464,7 +466,7 @@ def kubelet_silent_steps(diagnosis: KubeletSilent, evidence: Evidence) -> Iterat
 def _bypassed_scheduler(diagnosis: RejectedByKubelet, evidence: Evidence) -> bool:
     """Return whether the pod probably skipped the scheduler by setting spec.nodeName."""
     is_bare_pod = evidence.pod.metadata.controller is None
-    return diagnosis.error.startswith(SCHEDULER_CHECKS) and (
+    return diagnosis.error.startswith(REASONS_SCHEDULER_CHECKS) and (
         is_bare_pod or bool(diagnosis.named_by_hand)
     )
 
@@ -483,7 +485,7 @@ def rejected_by_kubelet_steps(
             remedy=RemedyKind.CORRECT_VALUE,
             diff=spec_diff(evidence, {"nodeName": diagnosis.node}, {}),
         )
-    elif diagnosis.error.startswith(SCHEDULER_CHECKS):
+    elif diagnosis.error.startswith(REASONS_SCHEDULER_CHECKS):
         # The scheduler makes the same check, so it must have seen the node in another state.
         yield reading_step(
             f"Check what else starts pods on {diagnosis.node}, if this happens again",
@@ -491,10 +493,10 @@ def rejected_by_kubelet_steps(
             look_for="a restart of the kubelet, a static pod, or pods of a second scheduler",
         )
     else:
-        is_whole = Reported.of(diagnosis.error, evidence.pod.status.message).is_whole
+        is_whole = ReportedMessage.of(diagnosis.error, evidence.pod.status.message).is_fully_quoted
         check = checks.kubelet_log(diagnosis.node, diagnosis.error)
         if not is_whole:
-            check = checks.described(evidence.pod, "the whole message")
+            check = checks.describe_object(evidence.pod, "the whole message")
         yield no_fix_step("Read more on why the kubelet rejected it", check)
 
 

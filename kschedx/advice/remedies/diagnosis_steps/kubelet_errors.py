@@ -12,7 +12,11 @@ from kschedx.advice.edits.manual import NO_FIX, ManualStep
 from kschedx.advice.kubectl import checks
 from kschedx.advice.kubectl.checks import Check
 from kschedx.advice.kubectl.diffs import Diff
-from kschedx.advice.remedies.diagnosis_steps.own_spec import container_field, spec_check, spec_diff
+from kschedx.advice.remedies.diagnosis_steps.own_spec import (
+    container_path,
+    spec_diff,
+    spec_field_check,
+)
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.diagnosis.explain.diagnoses.kubelet.placed import symptom_of
@@ -21,15 +25,15 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.claims import bound_volumes
 from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.model.ecosystem.start_failures import (
-    IN_POD,
+    POD_SPEC_ERRORS,
     Advice,
     AdviceTable,
-    Shows,
+    CheckKind,
     SpecCorrection,
 )
 
 
-def step_for(
+def step_for_error(
     evidence: Evidence, action: str, check: Check, *notes: Row, **fields: Any
 ) -> ManualStep:
     """Return a step for the pod's error. `fields` are further fields of the `ManualStep`.
@@ -38,14 +42,14 @@ def step_for(
     that shows the whole message, in place of `check`.
     """
     symptom = symptom_of(evidence)
-    is_cut_and_unknown = not symptom.is_whole and not symptom.meaning
+    is_cut_and_unknown = not symptom.is_fully_quoted and not symptom.meaning
     # A pod with unknown fields comes from pasted text, such as the output of `kubectl describe`.
     if is_cut_and_unknown and not evidence.snapshot.unknown_fields_of(evidence.pod):
-        check = checks.described(evidence.pod, "the whole error message")
+        check = checks.describe_object(evidence.pod, "the whole error message")
     return ManualStep(action, notes, **fields).with_check(check)
 
 
-def advice_step(
+def step_from_advice_table(
     table: AdviceTable, evidence: Evidence, result: str, plugin: str = ""
 ) -> ManualStep:
     """Return the step that `table` has for the pod's error.
@@ -58,24 +62,26 @@ def advice_step(
     key = next(key for key in keys if key in table)
     advice = table[key]
 
-    remedy = RemedyKind.CORRECT_VALUE if key in IN_POD else RemedyKind.REPAIR_COMPONENT
+    remedy = RemedyKind.CORRECT_VALUE if key in POD_SPEC_ERRORS else RemedyKind.REPAIR_COMPONENT
     action = advice.action.format(plugin=plugin)
     rows = Row(Label.HARM, advice.harm), Row(Label.NOTE, advice.note)
     notes = [row for row in rows if row.text]
-    check = advice_check(advice, evidence)
+    check = check_for_advice(advice, evidence)
     if advice.is_no_fix:
         notes.append(NO_FIX)
         result = ""
-    step = step_for(evidence, action, check, *notes, result=result, changes=False, remedy=remedy)
+    step = step_for_error(
+        evidence, action, check, *notes, result=result, changes=False, remedy=remedy
+    )
     if advice.change:
-        return replace(step, diff=change_diff(advice.change, evidence), in_template=True)
-    if advice.shows is Shows.NODE_PODS:
-        # Keep the list of the node's pods as the check, even if `step_for` has replaced it.
+        return replace(step, diff=spec_correction_diff(advice.change, evidence), in_template=True)
+    if advice.shows is CheckKind.NODE_PODS:
+        # Keep the list of the node's pods as the check, even if `step_for_error` has replaced it.
         return replace(step, result="").with_check(check)
     return step
 
 
-def advice_check(advice: Advice, evidence: Evidence) -> Check:
+def check_for_advice(advice: Advice, evidence: Evidence) -> Check:
     """Return the read-only command that the advice asks for; an empty check if it has none."""
     pod = evidence.pod
     node = evidence.pod.spec.node_name
@@ -86,20 +92,20 @@ def advice_check(advice: Advice, evidence: Evidence) -> Check:
         return Check("", "")
     describe_accounts = kubectl("describe", "serviceaccounts", "-n", pod.namespace)
     return {
-        Shows.KUBELET_LOG: checks.kubelet_log(node, look_for),
-        Shows.KUBELET_SETTINGS: checks.kubelet_settings(node, look_for),
-        Shows.NODE_PODS: checks.node_pods(node, look_for),
-        Shows.IMAGE: image_check(evidence, look_for),
-        Shows.PULL_SECRETS: Check(describe_accounts, look_for),
-        Shows.CLAIM_USERS: checks.claim_users(pod.namespace, look_for),
-        Shows.VOLUME: _volume_check(evidence, look_for),
-        Shows.NETWORKS: checks.get(
-            "network-attachment-definitions", checks.EVERYWHERE, look_for=look_for
+        CheckKind.KUBELET_LOG: checks.kubelet_log(node, look_for),
+        CheckKind.KUBELET_SETTINGS: checks.kubelet_settings(node, look_for),
+        CheckKind.NODE_PODS: checks.node_pods(node, look_for),
+        CheckKind.IMAGE: image_check(evidence, look_for),
+        CheckKind.PULL_SECRETS: Check(describe_accounts, look_for),
+        CheckKind.CLAIM_USERS: checks.claim_users(pod.namespace, look_for),
+        CheckKind.VOLUME: _volume_check(evidence, look_for),
+        CheckKind.NETWORKS: checks.get(
+            "network-attachment-definitions", checks.ALL_NAMESPACES_FLAG, look_for=look_for
         ),
     }[advice.shows]
 
 
-def change_diff(change: SpecCorrection, evidence: Evidence) -> Diff:
+def spec_correction_diff(change: SpecCorrection, evidence: Evidence) -> Diff:
     """Return a suggested change as a diff, with the failing container and its image filled in."""
     container = evidence.progress.container if evidence.progress else None
     container_name = container.name if container else "CONTAINER"
@@ -107,7 +113,7 @@ def change_diff(change: SpecCorrection, evidence: Evidence) -> Diff:
     parent_path, _, key = change.field.rpartition(".")
     before = {} if change.before is None else {key: change.before.format(image=image)}
     after = {} if change.after is None else {key: change.after.format(image=image)}
-    parent_path = parent_path.format(container=container_field(evidence.pod, container_name))
+    parent_path = parent_path.format(container=container_path(evidence.pod, container_name))
     return spec_diff(evidence, before, after, parent_path)
 
 
@@ -122,5 +128,5 @@ def _volume_check(evidence: Evidence, look_for: str) -> Check:
     """Return the command that shows the pod's PersistentVolumes, or else its `spec.volumes`."""
     names = [volume.name for _, volume in bound_volumes(evidence.pod, evidence.snapshot)]
     if not names:
-        return spec_check(evidence, "volumes", look_for)
+        return spec_field_check(evidence, "volumes", look_for)
     return checks.get("pv", *names, "-o", "yaml", look_for=look_for)

@@ -18,9 +18,9 @@ from kschedx.advice.edits.resources import (
     InitStepsFirst,
     LowerPodRequest,
     LowerRequest,
-    largest_request,
+    mildest_fitting_cut,
 )
-from kschedx.advice.harm import refusal_of_memory
+from kschedx.advice.harm import operator_memory_refusal
 from kschedx.advice.kubectl import checks
 from kschedx.advice.kubectl.diffs import field_diff
 from kschedx.advice.remedies.diagnosis_steps.own_spec import (
@@ -28,7 +28,7 @@ from kschedx.advice.remedies.diagnosis_steps.own_spec import (
     with_lower_requests,
 )
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
-from kschedx.advice.remedies.lower_request import was_too_little
+from kschedx.advice.remedies.lower_request import is_earlier_request_too_low
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import join_names
@@ -46,7 +46,7 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, MEMORY, PODS, format_exact, scheduler_amount
 from kschedx.model.api.vertical_autoscaler import has_startup_boost
-from kschedx.model.cluster.operators import followers_of, operator_of_pod
+from kschedx.model.cluster.operators import init_containers_following, operator_of_pod
 from kschedx.model.ecosystem.injectors import amount_annotation
 
 
@@ -57,9 +57,9 @@ def _lower_request(meant: MeantRequest, evidence: Evidence) -> LowerRequest:
         meant.before,
         meant.after,
         meant.container,
-        corrects_unit=not meant.as_in,
-        as_in=meant.as_in,
-        followers=followers_of(evidence.pod, meant.container, evidence.snapshot),
+        corrects_unit=not meant.who_requests_it,
+        precedent=meant.who_requests_it,
+        followers=init_containers_following(evidence.pod, meant.container, evidence.snapshot),
         keeps_limit=bool(operator_of_pod(evidence.pod, evidence.snapshot)),
     )
 
@@ -72,14 +72,14 @@ class PodTooLargeProposer(Proposer):
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
         """Yield a request that the workload has had before, or the correction of wrong units."""
         diagnosis = self.diagnosis
-        earlier_request = diagnosis.proven_request(evidence)
+        earlier_request = diagnosis.request_used_before(evidence)
         if earlier_request is not None:
             # A request that nearly fits may be meant, if an autoscaler could have a node for it.
             is_far_too_large = diagnosis.requested > 2 * diagnosis.usable
             is_mistake = is_far_too_large or evidence.replay_autoscaler is None
             cut = _lower_request(earlier_request, evidence)
-            cluster_today = evidence.before or evidence.cluster
-            if is_mistake and not was_too_little(cut, evidence.pod, cluster_today):
+            cluster_today = evidence.cluster_before or evidence.cluster
+            if is_mistake and not is_earlier_request_too_low(cut, evidence.pod, cluster_today):
                 yield (cut,)
         elif requests := diagnosis.wrong_units(evidence):
             yield tuple(_lower_request(request, evidence) for request in requests)
@@ -103,7 +103,7 @@ class PodTooLargeProposer(Proposer):
         notes = [Row(Label.HARM, "the app may run slowly or fail with less")]
         memory = shortage.most_usable(MEMORY) if MEMORY in shortage.short_everywhere else 0
         # An operator may refuse a memory request that is too low for its other settings.
-        if refusal := refusal_of_memory({MEMORY: memory}, evidence.pod, evidence.cluster):
+        if refusal := operator_memory_refusal({MEMORY: memory}, evidence.pod, evidence.cluster):
             notes.append(Row(Label.NOTE, f"{refusal}, so lower that too"))
         step = ManualStep(
             f"Lower the pod's requests to at most {join_names(amounts)}, if that is enough for it",
@@ -135,7 +135,7 @@ class RequestRaisedProposer(Proposer):
 
         for container in (*spec.containers, *spec.init_containers):
             if diagnosis.source == Source.LIMIT_RANGE and container.name == container_name:
-                edit = largest_request(evidence.pod, container, diagnosis.resource, excess)
+                edit = mildest_fitting_cut(evidence.pod, container, diagnosis.resource, excess)
                 if edit:
                     yield (replace(edit, replaces_default=True),)
 

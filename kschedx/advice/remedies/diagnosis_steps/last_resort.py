@@ -10,7 +10,7 @@ from typing import Final
 
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.remedies.diagnosis_steps.proposals import proposals_for
-from kschedx.advice.remedies.diagnosis_steps.remedy import reaches_cause
+from kschedx.advice.remedies.diagnosis_steps.remedy import can_reach_cause
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trials.incident import Incident, Proposal
 
@@ -25,7 +25,7 @@ def _propose_last_steps(incident: Incident) -> Iterator[Proposal]:
     offered_edits = tuple(edit for fix in usable_fixes for edit in fix.edits)
     proposer = proposals_for(investigation).proposer
     for step in proposer.last_steps(investigation.evidence, offered_edits):
-        if reaches_cause(step, incident):
+        if can_reach_cause(step, incident):
             yield Candidate.of_manual_step(step)
 
 

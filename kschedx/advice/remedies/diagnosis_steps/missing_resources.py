@@ -48,7 +48,9 @@ def devices_unhealthy_steps(
 
 
 _CHECK_DAEMON_SETS: Final = checks.get(
-    "daemonsets", checks.EVERYWHERE, look_for="one that should publish it, with too few Ready pods"
+    "daemonsets",
+    checks.ALL_NAMESPACES_FLAG,
+    look_for="one that should publish it, with too few Ready pods",
 )
 """The check that looks for a device plugin among the cluster's DaemonSets."""
 

@@ -11,7 +11,7 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from kschedx.advice.commands.stopping import with_removal
+from kschedx.advice.commands.stopping import with_delete_command
 from kschedx.advice.edits.anti_affinity import NarrowAntiAffinity, PreferAntiAffinity
 from kschedx.advice.edits.corrections import CorrectValue, LookInNamespace
 from kschedx.advice.edits.edit import Edits
@@ -21,7 +21,11 @@ from kschedx.advice.kubectl import checks
 from kschedx.advice.kubectl.checks import Check
 from kschedx.advice.kubectl.diffs import Diff, diff_of, field_diff
 from kschedx.advice.remedies.diagnosis_steps.common_steps import with_node_label
-from kschedx.advice.remedies.diagnosis_steps.own_spec import edit_diff, spec_diff, template_of
+from kschedx.advice.remedies.diagnosis_steps.own_spec import (
+    diff_of_edits,
+    spec_diff,
+    template_diff_heading,
+)
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
 from kschedx.advice.remedies.new_nodes.manual import more_addresses_step
 from kschedx.advice.remedy_kinds import RemedyKind
@@ -31,9 +35,9 @@ from kschedx.diagnosis.explain.diagnoses.neighbours.affinity import (
     NoPartner,
     PartnerMisplaced,
     PartnerPending,
-    in_other_namespace,
-    known_advice,
-    misspelling,
+    advice_for_known_partner,
+    find_affinity_typo,
+    partner_in_other_namespace,
     placed_partners,
 )
 from kschedx.diagnosis.explain.diagnoses.neighbours.anti_affinity import (
@@ -43,11 +47,11 @@ from kschedx.diagnosis.explain.diagnoses.neighbours.anti_affinity import (
     Repelled,
 )
 from kschedx.diagnosis.explain.diagnoses.neighbours.scope import (
-    groups_of,
+    distinct_workloads,
     is_sibling,
-    matches,
-    owners,
-    pods_named,
+    look_up_pods,
+    rejection_groups_of,
+    term_selects_pod,
     topology_noun,
 )
 from kschedx.diagnosis.explain.diagnoses.neighbours.spread import (
@@ -63,7 +67,7 @@ from kschedx.model.cluster.node_kinds import is_one_computer
 from kschedx.model.cluster.ownership import is_one_per_node
 from kschedx.model.cluster.placement import HOSTNAME
 from kschedx.model.cluster.printed_commands import kschedx, kubectl
-from kschedx.model.cluster.programs import lasting_programs
+from kschedx.model.cluster.programs import long_running_programs
 from kschedx.model.ecosystem.service_pods import (
     BUNDLED_SERVICES,
     K3S_SETTINGS,
@@ -83,7 +87,7 @@ def partner_pending_steps(diagnosis: PartnerPending, evidence: Evidence) -> Iter
             action,
             result="that one can start first",
             remedy=RemedyKind.RELAX_RULE,
-            diff=edit_diff(evidence, drop),
+            diff=diff_of_edits(evidence, drop),
         )
     else:
         action = f"Find out why {diagnosis.workloads(evidence)[0]} is Pending"
@@ -96,21 +100,25 @@ class NoPartnerProposer(Proposer):
     diagnosis: NoPartner
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
-        if typo := misspelling(evidence):
+        if typo := find_affinity_typo(evidence):
             yield (CorrectValue.of(typo),)
-        elif self.diagnosis.term_count == 1 and (partner_key := in_other_namespace(evidence)):
+        elif self.diagnosis.term_count == 1 and (
+            partner_key := partner_in_other_namespace(evidence)
+        ):
             namespace = partner_key.partition("/")[0]
             yield (LookInNamespace(namespace),)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        if misspelling(evidence):
+        if find_affinity_typo(evidence):
             return
         look_for = f"labels like {self.diagnosis.selector}"
         yield ManualStep(
             "Start the workload that it must run next to, or correct the rule",
             result="the rule matches a pod",
             remedy=RemedyKind.CREATE_MISSING,
-        ).with_check(checks.get("pods", checks.EVERYWHERE, "--show-labels", look_for=look_for))
+        ).with_check(
+            checks.get("pods", checks.ALL_NAMESPACES_FLAG, "--show-labels", look_for=look_for)
+        )
 
 
 _PLACEHOLDER_SELECTOR: Final = {HOSTNAME: "SUITABLE_NODE"}
@@ -137,7 +145,7 @@ class PartnerMisplacedProposer(Proposer):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         diagnosis = self.diagnosis
-        partners = pods_named(diagnosis.partners, evidence)
+        partners = look_up_pods(diagnosis.partners, evidence)
         if diagnosis.lacks_addresses:  # the name of a node whose IP addresses limit its pods
             yield more_addresses_step(evidence.cluster.nodes[diagnosis.lacks_addresses], evidence)
         if diagnosis.remedy:
@@ -146,9 +154,9 @@ class PartnerMisplacedProposer(Proposer):
 
         are_movable = all(pod.metadata.controller and not pod.terminating for pod in partners)
         if self._lacks_only_room(evidence) and are_movable:
-            heading = template_of(partners[0], evidence)
+            heading = template_diff_heading(partners[0], evidence)
             yield ManualStep(
-                f"Move {join_few_names(owners(partners, evidence))} "
+                f"Move {join_few_names(distinct_workloads(partners, evidence))} "
                 "to a node with room for this pod too",
                 (Row(Label.HARM, f"restarts {name_pods(diagnosis.partners, evidence)}"),),
                 result=_BOTH_FIT,
@@ -161,7 +169,7 @@ class PartnerMisplacedProposer(Proposer):
     def _tekton_step(self, evidence: Evidence) -> ManualStep:
         """Return the advice to give a PipelineRun a nodeSelector for a node that the pod fits."""
         partner = placed_partners(evidence.attempt.pod, evidence.cluster)[0]
-        action, cause, note = known_advice(partner)
+        action, cause, note = advice_for_known_partner(partner)
         node_selector = _PLACEHOLDER_SELECTOR
         for name in self.diagnosis.otherwise:  # the nodes that the pod fits without its affinity
             labels = evidence.cluster.nodes[name].labels
@@ -182,7 +190,7 @@ class PartnerMisplacedProposer(Proposer):
         It cannot if the pod is tied to certain nodes, or if a rule about other pods is what rejects
         it on the partners' nodes.
         """
-        stages = {group.stage for group in groups_of(self.diagnosis.nodes, evidence)}
+        stages = {group.stage for group in rejection_groups_of(self.diagnosis.nodes, evidence)}
         return stages.isdisjoint((FunnelStage.PINNED, FunnelStage.NEIGHBOURS))
 
 
@@ -254,7 +262,7 @@ class KeptApartProposer(Proposer):
         cluster = evidence.cluster
         # Anti-affinity works in both directions, so the other pod's rule may block this pod too.
         other_terms = cluster.view(other_pod).affinity.required_anti
-        repels = any(matches(term, evidence.attempt.pod, cluster) for term in other_terms)
+        repels = any(term_selects_pod(term, evidence.attempt.pod, cluster) for term in other_terms)
         and_remove_rule = " and remove its own anti-affinity" if repels else ""
         yield ManualStep(
             f"Relabel {name}{and_remove_rule}, if they may run side by side",
@@ -269,9 +277,9 @@ class KeptApartProposer(Proposer):
 
         Return None unless the selector matches the pod's own replicas and just one other workload.
         """
-        if not self.diagnosis.too_wide(evidence):
+        if not self.diagnosis.is_selector_too_wide(evidence):
             return None
-        for pod in pods_named(self.diagnosis.pods, evidence):
+        for pod in look_up_pods(self.diagnosis.pods, evidence):
             if evidence.workload_of(pod) == self.diagnosis.workloads[0]:
                 return pod
         return None
@@ -302,7 +310,7 @@ def _relabelling_diff(other_pod: Pod, evidence: Evidence, *, repels: bool) -> Di
     ]
     if repels:
         lines.append("- spec.affinity.podAntiAffinity: RULE")
-    return Diff(template_of(other_pod, evidence), "", tuple(lines))
+    return Diff(template_diff_heading(other_pod, evidence), "", tuple(lines))
 
 
 def _distinct_label(matched_pod: Pod, pod_with_rule: Pod) -> str:
@@ -325,17 +333,17 @@ def _selector_excluding(matched_pod: Pod, pod_with_rule: Pod) -> dict[str, objec
 
 def repelled_steps(diagnosis: Repelled, evidence: Evidence) -> Iterator[ManualStep]:
     """Yield the advice to narrow the anti-affinity of other workloads that matches this pod."""
-    repelling_pods = pods_named(diagnosis.pods, evidence)
+    repelling_pods = look_up_pods(diagnosis.pods, evidence)
     if not any(is_sibling(pod, evidence) for pod in repelling_pods):
         yield ManualStep(
-            f"Narrow the rule in {join_few_names(owners(repelling_pods, evidence))}, "
+            f"Narrow the rule in {join_few_names(distinct_workloads(repelling_pods, evidence))}, "
             "if it is not meant for this pod",
             (Row(Label.HARM, "the pods that have the rule must be recreated"),),
             result="they no longer repel this pod",
             repairs_cause=True,
             remedy=RemedyKind.RELAX_RULE,
             diff=diff_of(
-                template_of(repelling_pods[0], evidence),
+                template_diff_heading(repelling_pods[0], evidence),
                 {},
                 _selector_excluding(evidence.pod, repelling_pods[0]),
                 f"spec.{_ANTI_AFFINITY_SELECTOR_PATH}",
@@ -346,7 +354,7 @@ def repelled_steps(diagnosis: Repelled, evidence: Evidence) -> Iterator[ManualSt
 def _other_load_balancer(evidence: Evidence) -> str:
     """Return a running alternative to the load balancer of k3s, such as "MetalLB"; or else ""."""
     running_names: list[str] = []
-    for program in lasting_programs(evidence.snapshot):
+    for program in long_running_programs(evidence.snapshot):
         if any(pod.ready for pod in program.pods):
             running_names += program.names
     all_names = " ".join(running_names)
@@ -365,7 +373,7 @@ def _disable_service_lb_step(balancer: str) -> ManualStep:
         remedy=RemedyKind.REPAIR_COMPONENT,
     )
     look_for = f"an EXTERNAL-IP from {balancer} for each of the type LoadBalancer"
-    return step.with_check(checks.get("services", checks.EVERYWHERE, look_for=look_for))
+    return step.with_check(checks.get("services", checks.ALL_NAMESPACES_FLAG, look_for=look_for))
 
 
 def _ports_diff(service_title: str, ports: Sequence[int]) -> Diff:
@@ -383,10 +391,10 @@ def host_port_in_use_steps(diagnosis: HostPortInUse, evidence: Evidence) -> Iter
     """
     if diagnosis.own_replicas:
         return
-    port_holders = pods_named(diagnosis.holders, evidence)
+    port_holders = look_up_pods(diagnosis.holders, evidence)
     # The Services ("namespace/name") for which k3s has generated this pod, and the holders; or "".
     own_service = service_of(evidence.pod)
-    holders_service = diagnosis.service(evidence)
+    holders_service = diagnosis.holding_service(evidence)
     service = own_service or holders_service
     remedy = RemedyKind.CORRECT_VALUE if own_service else RemedyKind.STOP_OTHER
 
@@ -399,7 +407,9 @@ def host_port_in_use_steps(diagnosis: HostPortInUse, evidence: Evidence) -> Iter
             result="its host ports are free",
             diff=field_diff(K3S_SETTINGS, "disable", None, [holders_service.partition("/")[2]]),
             remedy=remedy,
-        ).with_check(checks.get("ingresses", checks.EVERYWHERE, look_for="those that it serves"))
+        ).with_check(
+            checks.get("ingresses", checks.ALL_NAMESPACES_FLAG, look_for="those that it serves")
+        )
     if service:
         ports = sorted({cause.port for cause in evidence.causes.all(HostPortTaken)})
         port_names = noun_and_names("port", [str(port) for port in ports])
@@ -411,7 +421,11 @@ def host_port_in_use_steps(diagnosis: HostPortInUse, evidence: Evidence) -> Iter
             diff=_ports_diff(f"Service {evidence.name(service)}", ports),
             remedy=remedy,
         ).with_check(
-            checks.get("services", checks.EVERYWHERE, look_for="the ports of the type LoadBalancer")
+            checks.get(
+                "services",
+                checks.ALL_NAMESPACES_FLAG,
+                look_for="the ports of the type LoadBalancer",
+            )
         )
     elif is_one_per_node(evidence.pod) and all(map(is_one_per_node, port_holders)):
         # Two DaemonSets with the same host port may be two installations of the same agent.
@@ -421,9 +435,15 @@ def host_port_in_use_steps(diagnosis: HostPortInUse, evidence: Evidence) -> Iter
             result="none of its pods is left Pending",
             remedy=RemedyKind.STOP_OTHER,
         ).with_check(
-            checks.get("daemonsets", checks.EVERYWHERE, "-o", "wide", look_for="the images of both")
+            checks.get(
+                "daemonsets",
+                checks.ALL_NAMESPACES_FLAG,
+                "-o",
+                "wide",
+                look_for="the images of both",
+            )
         )
-        yield with_removal(step, evidence.template_owner, evidence.snapshot)
+        yield with_delete_command(step, evidence.template_owner, evidence.snapshot)
 
 
 # The fixes for a pod whose rule to spread cannot be met.
@@ -434,7 +454,7 @@ def topology_label_missing_steps(
 ) -> Iterator[ManualStep]:
     """Yield the advice to label the nodes, if none has the topologyKey or a label like it."""
     key = diagnosis.topology_key
-    if diagnosis.nowhere(evidence) and not diagnosis.meant(evidence):
+    if diagnosis.is_on_no_node(evidence) and not diagnosis.intended_key(evidence):
         step = ManualStep(
             f"Give each node the label {key}, or use a topologyKey that they have",
             result=f"its {diagnosis.rule} no longer excludes the nodes",

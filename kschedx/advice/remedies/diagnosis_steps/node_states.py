@@ -16,7 +16,7 @@ from kschedx.advice.edits.nodes import Uncordon
 from kschedx.advice.edits.placement import AddToleration
 from kschedx.advice.kubectl import checks
 from kschedx.advice.remedies.diagnosis_steps.common_steps import (
-    check_step,
+    check_component_step,
 )
 from kschedx.advice.remedies.diagnosis_steps.own_spec import (
     toleration_diff,
@@ -79,7 +79,7 @@ class DrainHeldUpProposer(Proposer):
 
 def unhealthy_nodes_steps(diagnosis: UnhealthyNodes, evidence: Evidence) -> Iterator[ManualStep]:
     """Yield the usual repair for the nodes' problem, unless the nodes have only just joined."""
-    if not diagnosis.is_new(evidence):
+    if not diagnosis.have_just_joined(evidence):
         yield ManualStep(
             TROUBLES[diagnosis.key].remedy.format(nodes=diagnosis.names),
             result="the taint goes once the node has recovered",
@@ -112,10 +112,10 @@ class NoNetworkPluginProposer(Proposer):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         diagnosis = self.diagnosis
-        # A pod that uses the host's network, or that belongs to the plugin itself (`is_asker`),
-        # need not wait until the node is ready.
-        if diagnosis.needs_no_plugin(evidence) or diagnosis.actor(evidence).is_asker:
-            installs = diagnosis.may_install(evidence)
+        # A pod that uses the host's network, or that belongs to the plugin itself
+        # (`includes_waiting_pod`), need not wait until the node is ready.
+        if diagnosis.needs_no_plugin(evidence) or diagnosis.actor(evidence).includes_waiting_pod:
+            installs = diagnosis.may_install_plugin(evidence)
             when = "installs the plugin" if installs else "must run before the plugin works"
             yield ManualStep(
                 f"Let {evidence.own_workload} tolerate {NOT_READY} with every effect, if it {when}",
@@ -127,7 +127,9 @@ class NoNetworkPluginProposer(Proposer):
 
         node = diagnosis.nodes[0]
         if diagnosis.actor(evidence).program is None:  # no workload looks like a network plugin
-            result = diagnosis.agree("the node becomes Ready", "the nodes become Ready")
+            result = diagnosis.singular_or_plural(
+                "the node becomes Ready", "the nodes become Ready"
+            )
             yield ManualStep(INSTALL_NETWORK, result=result).with_check(
                 checks.on_node(node, "ls -l /etc/cni/net.d", "a file of a plugin")
             )
@@ -155,15 +157,18 @@ class StartupTaintProposer(Proposer):
         """Veto adding a node if the new node would be stuck with the same startup taint."""
         # An agent that is missing, or is a central controller, fails for a new node as well.
         affects_new_nodes = (
-            self.diagnosis.is_absent or not known_actor(NeedKind.TAINT, self.diagnosis.key).per_node
+            self.diagnosis.is_agent_absent
+            or not known_actor(NeedKind.TAINT, self.diagnosis.key).per_node
         )
         return not (affects_new_nodes and any(isinstance(edit, AddNode) for edit in edits))
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         actor = evidence.actor(self.diagnosis.need)
-        if self.diagnosis.is_absent:
+        if self.diagnosis.is_agent_absent:
             yield from self._missing_agent_steps(actor, evidence)
-        elif actor.is_asker:  # the Pending pod belongs to the agent that should remove the taint
+        elif (
+            actor.includes_waiting_pod
+        ):  # the Pending pod belongs to the agent that should remove the taint
             action = f"Let {evidence.own_workload} tolerate that taint, if it has to remove it"
             yield ManualStep(
                 action,
@@ -173,14 +178,14 @@ class StartupTaintProposer(Proposer):
                 remedy=RemedyKind.ADD_TOLERATION,
             )
         elif actor.state is ActorState.UNKNOWN:
-            yield check_step(actor)
+            yield check_component_step(actor)
 
     def _missing_agent_steps(self, actor: Actor, evidence: Evidence) -> Iterator[ManualStep]:
         """Yield the two ways out if the agent is not installed: remove the taint, or install it."""
         diagnosis = self.diagnosis
         is_agent_unknown = diagnosis.is_left_behind(evidence)
         agent = "its agent" if is_agent_unknown else actor.name
-        source = diagnosis.source(evidence)
+        source = diagnosis.describe_taint_source(evidence)
         if len(diagnosis.nodes) <= _MAX_NODES_IN_COMMAND:
             command = kubectl("taint", "nodes", *diagnosis.nodes, f"{diagnosis.key}-")
             confirm = ""
@@ -193,11 +198,11 @@ class StartupTaintProposer(Proposer):
             command=command,
             confirm=confirm,
             look_for="the nodes that have it",
-            result=diagnosis.agree("the node accepts pods", "the nodes accept pods"),
+            result=diagnosis.singular_or_plural("the node accepts pods", "the nodes accept pods"),
             remedy=RemedyKind.OPEN_NODE,
         )
         action = "Install its agent again" if is_agent_unknown else f"Install {agent}"
         install = ManualStep(action, result="it removes the taint", is_guess=is_agent_unknown)
         yield install.with_check(
-            checks.get("daemonsets", checks.EVERYWHERE, look_for="one that is left of it")
+            checks.get("daemonsets", checks.ALL_NAMESPACES_FLAG, look_for="one that is left of it")
         )

@@ -21,16 +21,16 @@ from kschedx.advice.remedies.diagnosis_steps.own_spec import (
     metadata_diff,
 )
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
-from kschedx.advice.remedies.new_nodes.manual import with_first_node_group, with_profile
+from kschedx.advice.remedies.new_nodes.manual import with_fargate_profile, with_first_node_group
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.diagnosis.explain.diagnoses.nodes.taints import (
     AllTainted,
     ControlPlaneOnly,
     FargateOnly,
     SelectedNodesTainted,
-    left_by_taint,
-    near_miss,
-    opts_out,
+    blocking_taint_groups,
+    find_toleration_mismatch,
+    opts_out_of_fargate,
 )
 from kschedx.diagnosis.explain.diagnoses.scheduler.other_schedulers import unsupported_by_fargate
 from kschedx.diagnosis.explain.evidence import Evidence
@@ -51,7 +51,7 @@ def _typo_corrections(evidence: Evidence) -> Iterator[Edits]:
 
     The typo may be in the nodes' taint (`MeantTaint`) or in the pod's toleration (`MeantValue`).
     """
-    match near_miss(evidence):
+    match find_toleration_mismatch(evidence):
         case MeantTaint(wrong, right, nodes), _:
             yield (CorrectTaint(wrong, right, nodes),)
         case MeantValue() as meant, _:
@@ -67,7 +67,9 @@ class FargateOnlyProposer(Proposer):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if not any(unsupported_by_fargate(evidence)):
-            yield with_profile(_profile_step(evidence), evidence.pod.namespace, evidence.cluster)
+            yield with_fargate_profile(
+                _profile_step(evidence), evidence.pod.namespace, evidence.cluster
+            )
         step = ManualStep(
             "Add a node group of EC2 instances",
             result="the pod can run there",
@@ -84,12 +86,12 @@ def _profile_step(evidence: Evidence) -> ManualStep:
     owner = rollable_owner(evidence.pod, evidence.snapshot)
     create = f"Create a Fargate profile for namespace {pod.namespace} if none matches"
     result = "new pods run on Fargate"
-    if opts_out(pod):
+    if opts_out_of_fargate(pod):
         annotation, _ = FARGATE_OPT_OUT
         action = f"{create}, then remove the annotation {annotation} from its template"
         diff = metadata_diff(evidence, "annotations", annotation, None)
         return ManualStep(action, diff=diff, result=result, remedy=RemedyKind.CORRECT_VALUE)
-    if not evidence.exists:
+    if not evidence.pod_exists:
         return ManualStep(create, result=result, remedy=RemedyKind.CREATE_MISSING)
 
     # EKS matches a pod to a profile only when the pod is created, so this one must be replaced.
@@ -155,7 +157,7 @@ class SelectedNodesTaintedProposer(Proposer):
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
         yield from _typo_corrections(evidence)
-        for taint, _ in left_by_taint(evidence)[:_MAX_TAINTS]:
+        for taint, _ in blocking_taint_groups(evidence)[:_MAX_TAINTS]:
             yield (AddToleration(taint),)
 
 

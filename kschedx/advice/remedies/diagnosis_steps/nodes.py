@@ -9,7 +9,7 @@ and `allows` veto edits that only seem to work.
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.advice.commands.stopping import with_removal
+from kschedx.advice.commands.stopping import with_delete_command
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.corrections import CorrectNodeLabel, CorrectValue
 from kschedx.advice.edits.edit import Edits, PodEdit
@@ -23,17 +23,20 @@ from kschedx.advice.remedies.diagnosis_steps.common_steps import (
     with_node_label,
 )
 from kschedx.advice.remedies.diagnosis_steps.foreign_rules import (
+    change_webhook_step,
     clear_annotation_step,
-    webhook_step,
 )
 from kschedx.advice.remedies.diagnosis_steps.own_spec import (
-    edit_diff,
+    diff_of_edits,
     spec_diff,
 )
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
-from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import save_step, usual_steps
+from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import (
+    save_objects_step,
+    usual_steps,
+)
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.base.similar import near_names
+from kschedx.base.similar import typos_and_variants
 from kschedx.base.words import join_few_names
 from kschedx.diagnosis.explain.diagnoses.nodes.changed_rules import (
     AddedNodeRule,
@@ -46,7 +49,7 @@ from kschedx.diagnosis.explain.diagnoses.nodes.labels import (
     NamedNodeMissing,
     NoMatchingNode,
     NoNodes,
-    correction_of,
+    find_label_correction,
     required_expressions,
     unmet_requirements,
 )
@@ -83,7 +86,9 @@ def invalid_comparison_steps(
         result="the rule can match a node",
         in_template=True,
         remedy=RemedyKind.CORRECT_VALUE,
-        diff=edit_diff(evidence, CorrectValue("value", diagnosis.value, "INTEGER", r"values/\d+")),
+        diff=diff_of_edits(
+            evidence, CorrectValue("value", diagnosis.value, "INTEGER", r"values/\d+")
+        ),
     )
 
 
@@ -98,10 +103,10 @@ class NoMatchingNodeProposer(Proposer):
         if not requirements:
             return
         unmet = requirements[0]
-        correction = correction_of(unmet, evidence.cluster.nodes.values())
+        correction = find_label_correction(unmet, evidence.cluster.nodes.values())
         is_guess = correction is None  # the label is neither misspelt nor renamed
         if correction is None:
-            value = likely_value(unmet, evidence)
+            value = guess_label_value(unmet, evidence)
             if not value:
                 return
             correction = LabelCorrection(unmet.key, value)
@@ -114,14 +119,19 @@ class NoMatchingNodeProposer(Proposer):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if evidence.gap:  # the input omits fields, so nothing can be simulated
             yield from usual_steps(evidence)
-            yield save_step(evidence.snapshot, needed_resources(evidence.pod, evidence.snapshot))
+            yield save_objects_step(
+                evidence.snapshot, needed_resources(evidence.pod, evidence.snapshot)
+            )
         requirements = unmet_requirements(evidence)
         if not requirements:
             return
         # A cloud provider sets the zone and region labels. Elsewhere the nodes may lack them.
         unmet = requirements[0]
         needs_place_label = unmet.operator == "Exists" and unmet.key in (ZONE, REGION)
-        if needs_place_label and correction_of(unmet, evidence.cluster.nodes.values()) is None:
+        if (
+            needs_place_label
+            and find_label_correction(unmet, evidence.cluster.nodes.values()) is None
+        ):
             place = unmet.key.rpartition("/")[2]  # "zone" or "region"
             action = f"Give each node the label {unmet.key}, with the name of its {place}"
             step = ManualStep(action, result="the nodes meet the rule", remedy=RemedyKind.OPEN_NODE)
@@ -189,7 +199,7 @@ class NamedNodeMissingProposer(Proposer):
         name_other_node = CorrectValue(
             "node", self.diagnosis.names[0], "OTHER_NODE", r".*hostname|values/\d+"
         )
-        diff = edit_diff(evidence, name_other_node)
+        diff = diff_of_edits(evidence, name_other_node)
         missing_nodes = join_few_names(self.diagnosis.names, "or")
         yield ManualStep(
             f"Bring {missing_nodes} back, or name another node in the rule",
@@ -218,7 +228,7 @@ class NamedNodeMissingProposer(Proposer):
                 result=_NONE_PENDING,
                 remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM,
             ).with_check(check)
-            return with_removal(step, owner, evidence.snapshot)
+            return with_delete_command(step, owner, evidence.snapshot)
         return RemoveOwnWorkload(
             f"Remove {target} through its owner {custom_resource}, if {node} is gone for good",
             (Row(Label.NOTE, "follow the operator's procedure for a lost node"),),
@@ -241,7 +251,7 @@ def _has_node_joined_since(evidence: Evidence) -> bool:
 # What to try in place of a label's value that no node has.
 
 
-def likely_value(unmet: FailedRequirement, evidence: Evidence) -> str:
+def guess_label_value(unmet: FailedRequirement, evidence: Evidence) -> str:
     """Return a label value to select instead of one that no node has; "" if none stands out.
 
     That is the only similar value, such as "apps" for "apps-v1". For a label that names a node
@@ -253,7 +263,9 @@ def likely_value(unmet: FailedRequirement, evidence: Evidence) -> str:
     if topology_word(unmet.key) in ("zone", "region"):
         return ""  # another zone or region is the user's choice, and not a correction
 
-    similar_values = {near for wanted in unmet.values for near in near_names(wanted, values)}
+    similar_values = {
+        near for wanted in unmet.values for near in typos_and_variants(wanted, values)
+    }
     candidate_sets = [similar_values]
     is_pool_label = unmet.key in POOL_LABELS or POOL_KEY.search(unmet.key)
     if is_pool_label and evidence.scale_up is None:
@@ -302,8 +314,10 @@ class AddedNodeRuleProposer(Proposer):
         elif diagnosis.runtime_class:
             yield self._install_runtime_step(evidence)
         else:
-            and_recreate = ", and recreate the pod" if evidence.exists else ""
-            yield webhook_step(f"Change the webhook or policy that adds the rule{and_recreate}")
+            and_recreate = ", and recreate the pod" if evidence.pod_exists else ""
+            yield change_webhook_step(
+                f"Change the webhook or policy that adds the rule{and_recreate}"
+            )
         if is_one_per_node(evidence.pod):
             # A DaemonSet chooses its nodes by its template, and does not see the added rule.
             rule = diagnosis.requirement

@@ -31,7 +31,7 @@ def _pod_spec_path(kind: str) -> str:
     return POD_SPEC_PATHS[kind].replace("/", ".")
 
 
-def spec_check(evidence: Evidence, field: str, look_for: str) -> Check:
+def spec_field_check(evidence: Evidence, field: str, look_for: str) -> Check:
     """Return a read-only command that prints one field of the pod's spec.
 
     If the pod does not exist, the command reads the template of its workload. The check is empty if
@@ -40,7 +40,7 @@ def spec_check(evidence: Evidence, field: str, look_for: str) -> Check:
     Use this for a field that kschedx does not read, or for which it can suggest no change. For
     other fields, show a diff.
     """
-    item = evidence.pod if evidence.exists else evidence.template_owner
+    item = evidence.pod if evidence.pod_exists else evidence.template_owner
     target = ObjectIdentity.of(item) if item is not None else None
     if not (target and target.kind in POD_SPEC_PATHS and find_object(target, evidence.snapshot)):
         return Check("", "")
@@ -58,19 +58,19 @@ def spec_diff(evidence: Evidence, before: Any, after: Any, field: str = "") -> D
     return _template_diff(evidence, before, after, f"spec.{field}".removesuffix("."))
 
 
-def container_field(pod: Pod, name: str) -> str:
+def container_path(pod: Pod, name: str) -> str:
     """Return the place of a container in the pod's spec, such as "containers[web]"."""
     is_init = any(container.name == name for container in pod.spec.init_containers)
     return f"{'initContainers' if is_init else 'containers'}[{name}]"
 
 
-def template_of(pod: Pod, evidence: Evidence) -> str:
+def template_diff_heading(pod: Pod, evidence: Evidence) -> str:
     """Return the heading for a diff of another pod, such as "The pod template of Deployment db"."""
     name = evidence.workload_of(pod)
     return f"The pod template of {name}" if pod.metadata.controller else capitalized(name)
 
 
-def edit_diff(evidence: Evidence, *edits: PodEdit) -> Diff:
+def diff_of_edits(evidence: Evidence, *edits: PodEdit) -> Diff:
     """Return the change that these edits make to the pod's spec."""
     edited_pod, _ = apply_all(edits, evidence.pod, evidence.cluster)
     return spec_diff(evidence, as_document(evidence.pod.spec), as_document(edited_pod.spec))
@@ -133,12 +133,12 @@ def with_lower_requests(
     return replace(step, diff=diff, remedy=max(cut_kinds))
 
 
-def memory_diff(pod: Pod, container_name: str) -> Diff:
+def higher_memory_limit_diff(pod: Pod, container_name: str) -> Diff:
     """Return the change that raises a container's memory limit, in any pod."""
     containers = (*pod.spec.containers, *pod.spec.init_containers)
     limits = (c.resources.limits.get(MEMORY) for c in containers if c.name == container_name)
     old_limit = next(limits, None)
-    path = f"spec.{container_field(pod, container_name)}.resources.limits.{MEMORY}"
+    path = f"spec.{container_path(pod, container_name)}.resources.limits.{MEMORY}"
     heading = "Its pod template" if pod.metadata.controller else f"Pod {pod.name}"
     return field_diff(heading, path, old_limit, "HIGHER_LIMIT")
 

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from kschedx.advice.commands.stopping import with_replicas
+from kschedx.advice.commands.stopping import with_scale_command
 from kschedx.advice.edits.corrections import CorrectTaint, CorrectValue, RestoreValue
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.edits.manual import ManualStep, no_fix_step, reading_step
@@ -21,12 +21,12 @@ from kschedx.advice.kubectl.diffs import diff_of
 from kschedx.advice.remedies.diagnosis_steps.common_steps import (
     ASK_PROVIDER,
     advise_waiting,
-    check_step,
+    check_component_step,
     edit_step,
-    inclusion_steps,
+    steps_to_run_daemon_on_node,
     wait_step,
 )
-from kschedx.advice.remedies.diagnosis_steps.own_spec import memory_diff
+from kschedx.advice.remedies.diagnosis_steps.own_spec import higher_memory_limit_diff
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
 from kschedx.advice.remedies.diagnosis_steps.table import proposer_for
 from kschedx.advice.remedy_kinds import RemedyKind
@@ -87,22 +87,25 @@ _REPAIR_ACTIONS: Final = {
 class Proposals(Record, dict=True):
     """The manual steps and the edits that a diagnosis and its leads call for."""
 
-    found: TracedDiagnosis
+    investigation: TracedDiagnosis
     """The diagnosis, with its evidence and its leads."""
 
     @cached_property
     def proposer(self) -> Proposer:
-        return proposer_for(self.found.diagnosis)
+        return proposer_for(self.investigation.diagnosis)
 
     @cached_property
     def manual_steps(self) -> tuple[ManualStep, ...]:
         """The advice that no simulation can test. The repair of the root cause comes first."""
-        diagnosis_steps = list(self.proposer.manual_steps(self.found.evidence))
-        main_lead = self.found.decisive_lead
+        diagnosis_steps = list(self.proposer.manual_steps(self.investigation.evidence))
+        main_lead = self.investigation.decisive_lead
         main_lead_steps = tuple(lead_steps(main_lead)) if main_lead else ()
         if main_lead_steps:
             diagnosis_steps = _subordinate_to_lead(diagnosis_steps, main_lead_steps[0])
-        if not self.found.is_stuck and (wait := wait_step(self.found.evidence)) is not None:
+        if (
+            not self.investigation.is_stuck
+            and (wait := wait_step(self.investigation.evidence)) is not None
+        ):
             diagnosis_steps.insert(0, wait)
 
         # A step of the main lead counts as a repair even if it only says where to look. That is the
@@ -117,7 +120,7 @@ class Proposals(Record, dict=True):
         return tuple(unique_steps.values())
 
     def _steps_of_other_leads(self, main_lead: Lead | None) -> Iterator[ManualStep]:
-        for lead in self.found.leads:
+        for lead in self.investigation.leads:
             if lead is main_lead:
                 continue
             for step in lead_steps(lead):
@@ -130,7 +133,7 @@ class Proposals(Record, dict=True):
     def edits(self) -> tuple[Edits, ...]:
         """The sets of edits that address the cause. The search for fixes tries them first."""
         edits_of_steps = (step.edits for step in self.manual_steps if step.edits)
-        return (*edits_of_steps, *self.proposer.edits(self.found.evidence))
+        return (*edits_of_steps, *self.proposer.edits(self.investigation.evidence))
 
 
 def _subordinate_to_lead(steps: list[ManualStep], lead_step: ManualStep) -> list[ManualStep]:
@@ -138,7 +141,7 @@ def _subordinate_to_lead(steps: list[ManualStep], lead_step: ManualStep) -> list
     useful_steps = []
     for step in steps:
         # The lead already says where to look, so a step that only reads or waits is dropped.
-        if step.changes or step.always:
+        if step.changes or step.is_always_shown:
             # Fixes are sorted by kind. As a guess, a step of an earlier kind stays behind the lead.
             is_guess = step.is_guess or step.remedy < lead_step.remedy
             useful_steps.append(replace(step, is_guess=is_guess))
@@ -182,7 +185,7 @@ def lead_steps(lead: Lead) -> Iterator[ManualStep]:
             yield ManualStep(
                 f"Repair {node.name}, beginning with its container runtime and its kubelet",
                 result="the node becomes Ready",
-            ).with_check(checks.described(node, "its other conditions, and its events"))
+            ).with_check(checks.describe_object(node, "its other conditions, and its events"))
         case "condition" | "warning", Object() as item:
             yield _read_error_step(item, evidence)
 
@@ -198,7 +201,7 @@ def _revision_steps(lead: Lead, workload: Workload, facts: LeadFacts) -> Iterato
 
 def _read_error_step(item: Object, evidence: Evidence) -> ManualStep:
     """Return the advice to read up on an error that an object reports, as no fix is known."""
-    check = checks.described(item, "its other conditions and events")
+    check = checks.describe_object(item, "its other conditions and events")
     if isinstance(item, Node):
         check = checks.kubelet_log(item.name)
     name = object_name(item, evidence.pod.namespace)
@@ -244,10 +247,10 @@ def _actor_steps(lead: Lead, actor: Actor, facts: LeadFacts) -> Iterator[ManualS
     program = actor.program  # the workload or pods that were identified as the actor, if any
     if lead.code == "actor-starting":
         yield advise_waiting(f"Wait until {lead.subject} has started")
-    elif lead.behind and (deeper_steps := tuple(lead_steps(lead.behind))):
+    elif lead.next_actor_lead and (deeper_steps := tuple(lead_steps(lead.next_actor_lead))):
         yield from deeper_steps  # the actor waits for something in turn, which is repaired first
     elif lead.code == "actor-idle":
-        yield _restart_leader_step(actor) or check_step(actor)
+        yield _restart_leader_step(actor) or check_component_step(actor)
     elif program and lead.code == "actor-waits-for-itself":
         yield _with_doubt(_end_deadlock_step(actor.need, program), actor, program)
     elif program and lead.code in ("actor-broken", CIRCLE):
@@ -259,7 +262,7 @@ def _actor_steps(lead: Lead, actor: Actor, facts: LeadFacts) -> Iterator[ManualS
             step = replace(step, result=actor.need.result)
         yield _with_doubt(step, actor, program)
     else:
-        yield check_step(actor)
+        yield check_component_step(actor)
 
 
 def _restart_leader_step(actor: Actor) -> ManualStep | None:
@@ -311,7 +314,9 @@ def _repair_pod_step(actor_name: str, pod: Pod, facts: LeadFacts) -> ManualStep:
         action = _REPAIR_ACTIONS.get(fault.state, "Repair {}").format(
             actor_name, pod.spec.node_name
         )
-        diff = memory_diff(pod, fault.container) if fault.state == OUT_OF_MEMORY else None
+        diff = (
+            higher_memory_limit_diff(pod, fault.container) if fault.state == OUT_OF_MEMORY else None
+        )
         log = Check(log_command(pod, fault.container), "the last error")
         return ManualStep(action, diff=diff).with_check(log)
 
@@ -324,7 +329,7 @@ def _repair_pod_step(actor_name: str, pod: Pod, facts: LeadFacts) -> ManualStep:
     if any(lead.code == CIRCLE for lead in actor_diagnosis.leads):
         # The pods wait for each other, so the answer of `kschedx why` would only point back here.
         deeper_checks = (Check(s.confirm, s.look_for) for s in deeper_steps if s.confirm)
-        step = step.with_check(next(deeper_checks, checks.described(pod, "its events")))
+        step = step.with_check(next(deeper_checks, checks.describe_object(pod, "its events")))
     if deeper_steps and deeper_steps[0].changes:
         return replace(step, notes=(Row(Label.NOTE, f"for its pod: {deeper_steps[0].action}"),))
     return step
@@ -350,7 +355,7 @@ def _provide_pod_step(actor: Actor, program: Program, facts: LeadFacts) -> Manua
             )
         _, action = exclusion
         # For a nodeSelector there may be two steps. The last is the one that labels the node.
-        return list(inclusion_steps(action, workload, node))[-1]
+        return list(steps_to_run_daemon_on_node(action, workload, node))[-1]
 
     # The actor's workload has a diagnosis of its own, which says why it has no pod.
     if facts.followed and (deeper_steps := Proposals(facts.followed).manual_steps):
@@ -359,7 +364,7 @@ def _provide_pod_step(actor: Actor, program: Program, facts: LeadFacts) -> Manua
 
     if not workload.one_per_node and workload.replicas == 0:
         scale_up = ManualStep(f"Scale {name} to 1 replica, unless it was stopped on purpose")
-        scale_up = with_replicas(scale_up, workload, 1, evidence.snapshot)
+        scale_up = with_scale_command(scale_up, workload, 1, evidence.snapshot)
         if scale_up.command or scale_up.diff:
             return scale_up
     return reading_step(

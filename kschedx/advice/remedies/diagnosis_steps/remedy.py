@@ -13,7 +13,7 @@ from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.remedies.diagnosis_steps.common_steps import wait_step
 from kschedx.advice.remedies.diagnosis_steps.foreign_rules import foreign_rule_step
 from kschedx.advice.remedies.diagnosis_steps.proposals import proposals_for
-from kschedx.advice.remedies.recreate_job import new_job
+from kschedx.advice.remedies.recreate_job import propose_recreating_job
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.incident import Incident, Proposal
@@ -27,12 +27,12 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
         return
     evidence = investigation.evidence
     all_steps = proposals_for(investigation).manual_steps
-    steps = [step for step in all_steps if reaches_cause(step, incident)]
+    steps = [step for step in all_steps if can_reach_cause(step, incident)]
 
     # A foreign rule is a difference between the pod and its template, as a webhook may cause.
     foreign = investigation.diagnosis.foreign_rule(evidence)
     if foreign is not None and (step := foreign_rule_step(foreign, evidence)):
-        if not foreign.decides:  # the rule is not the pod's main problem
+        if not foreign.is_main_problem:  # the rule is not the pod's main problem
             step = replace(step, is_guess=True)
         steps.insert(0, step)
 
@@ -44,7 +44,7 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
         yield candidate
 
 
-def reaches_cause(step: ManualStep, incident: Incident) -> bool:
+def can_reach_cause(step: ManualStep, incident: Incident) -> bool:
     """Return whether a step can help, which it cannot if it edits a template that is not at fault.
 
     The template is not at fault if the pod would fit once its outdated Job is recreated, or if the
@@ -54,10 +54,12 @@ def reaches_cause(step: ManualStep, incident: Incident) -> bool:
     if investigation is None or not step.in_template:
         return True
     evidence = investigation.evidence
-    if incident.facts.has_outdated_template and new_job(evidence, incident.scheduler):
+    if incident.facts.has_outdated_template and propose_recreating_job(
+        evidence, incident.scheduler
+    ):
         return False
     foreign = investigation.diagnosis.foreign_rule(evidence)
-    return foreign is None or not foreign.replaces_template_steps
+    return foreign is None or not foreign.makes_template_advice_useless
 
 
 REMEDY: Final = Remedy(propose=_propose)

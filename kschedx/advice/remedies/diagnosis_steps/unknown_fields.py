@@ -14,20 +14,23 @@ from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import Edit, Step
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.workloads import ReduceReplicas
-from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import save_step, usual_steps
+from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import (
+    save_objects_step,
+    usual_steps,
+)
 from kschedx.diagnosis.explain.diagnoses.scheduler.recorded_reasons import needed_resources
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.reported.agreement import gives_same_reasons
 from kschedx.diagnosis.explain.reported.gaps import (
     AFFINITY,
     OTHER_RULES,
-    lacking,
+    describe_missing_fields,
 )
 from kschedx.diagnosis.explain.situation import LACKS_A_NODE
 from kschedx.model.api.quantity import CPU, MEMORY
 from kschedx.model.cluster.operators import find_object
 from kschedx.model.cluster.ownership import template_owner, workload_kind
-from kschedx.model.cluster.placement import is_hard
+from kschedx.model.cluster.placement import is_hard_spread
 from kschedx.model.snapshot import unknown_fields as unknown
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -39,9 +42,11 @@ _PROVABLE_EDITS: Final = frozenset(
 """The codes of the edits that change no label, and no rule about labels."""
 
 
-def may_offer(edit: Edit, evidence: Evidence) -> bool:
+def is_provable_edit(edit: Edit, evidence: Evidence) -> bool:
     """Return whether the input could ever prove that an edit works, so that it is worth trying."""
-    return edit.code in _PROVABLE_EDITS or not lacking(evidence.pod, evidence.snapshot)
+    return edit.code in _PROVABLE_EDITS or not describe_missing_fields(
+        evidence.pod, evidence.snapshot
+    )
 
 
 def is_certain(fix: Candidate, evidence: Evidence) -> bool:
@@ -58,7 +63,7 @@ def is_certain(fix: Candidate, evidence: Evidence) -> bool:
     recorded_message = evidence.agreement.recorded
     if not fix.replayed or any(_patches_unknown_field(step, snapshot) for step in fix.steps):
         return fix.codes == (ManualStep.code,)
-    missing_fields = lacking(pod, snapshot)
+    missing_fields = describe_missing_fields(pod, snapshot)
     if not missing_fields:
         return True
 
@@ -74,7 +79,7 @@ def is_certain(fix: Candidate, evidence: Evidence) -> bool:
     # "still not schedulable" comes from the scheduler's plugin for devices.
     has_other_rules = (
         unknown.SPREAD in snapshot.unknown_fields_of(pod)
-        or any(map(is_hard, pod.spec.topology_spread_constraints))
+        or any(map(is_hard_spread, pod.spec.topology_spread_constraints))
         or any(volume.ephemeral for volume in pod.spec.volumes)
         or "still not schedulable" in recorded_message
     )
@@ -138,7 +143,9 @@ def _patches_unknown_field(step: Step, snapshot: Snapshot) -> bool:
     return any(path.startswith(f"{field}.") for path in paths for field in unknown_paths)
 
 
-def steps_without_proof(fixes: Sequence[Candidate], evidence: Evidence) -> Iterator[ManualStep]:
+def steps_for_incomplete_input(
+    fixes: Sequence[Candidate], evidence: Evidence
+) -> Iterator[ManualStep]:
     """Yield the advice to save the complete objects, if unknown fields leave the answer in doubt.
 
     If none of the `fixes` is certain, first yield the untested steps that usually help.
@@ -146,7 +153,9 @@ def steps_without_proof(fixes: Sequence[Candidate], evidence: Evidence) -> Itera
     pod = evidence.pod
     snapshot = evidence.snapshot
     certainties = [is_certain(fix, evidence) for fix in fixes]
-    if not all(certainties) or (evidence.situation in LACKS_A_NODE and lacking(pod, snapshot)):
+    if not all(certainties) or (
+        evidence.situation in LACKS_A_NODE and describe_missing_fields(pod, snapshot)
+    ):
         if not any(certainties):
             yield from usual_steps(evidence)
-        yield save_step(snapshot, needed_resources(pod, snapshot))
+        yield save_objects_step(snapshot, needed_resources(pod, snapshot))

@@ -2,7 +2,7 @@
 
 An edit is one change to the cluster, such as "delete PodDisruptionBudget web". Its `apply_to_*`
 method makes the change for a simulation. `message` words it for programs, with full names, and
-`describe` for people. `describe_with` words several edits of one class in a single clause.
+`describe` for people. `describe_together` words several edits of one class in a single clause.
 """
 
 from collections.abc import Iterator, Sequence
@@ -38,7 +38,7 @@ class EvictUnhealthyPods(BudgetEdit):
             "which then lets pods go that are not Ready"
         )
 
-    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
         return (
             f"let {self.name_with(others, wording)} allow the eviction of pods that are not Ready"
         )
@@ -167,7 +167,7 @@ class InWorkload(Edit):
     def describe(self, wording: Wording) -> str:
         return self.edit.describe(replace(wording, source=self.workload))
 
-    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
+    def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
         """Return one clause for all the workloads; "" if their edits are worded differently."""
         wrappers = (self, *others)
         workloads = list(dict.fromkeys(wrapper.workload for wrapper in wrappers))

@@ -15,12 +15,12 @@ from kschedx.advice.edits.edit import Cost
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.kubectl import checks
 from kschedx.advice.kubectl.checks import Check
-from kschedx.advice.remedies.diagnosis_steps.own_spec import memory_diff
-from kschedx.advice.remedies.drains.node_steps import drain_command, option_harm
+from kschedx.advice.remedies.diagnosis_steps.own_spec import higher_memory_limit_diff
+from kschedx.advice.remedies.drains.node_steps import drain_command, option_harm_rows
 from kschedx.advice.remedies.drains.operators import (
     budget_check,
     mover_step,
-    unknown_owner_steps,
+    unsimulated_operator_steps,
 )
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
@@ -29,7 +29,7 @@ from kschedx.changes.scenarios.drain.kubectl import BlockReason
 from kschedx.changes.scenarios.drain.local_data import tied_node
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.changes.scenarios.drain.node_replacement import NodeReturn
-from kschedx.changes.scenarios.drain.operators.reaction import first_down, is_up
+from kschedx.changes.scenarios.drain.operators.reaction import first_down_pod, is_up
 from kschedx.changes.scenarios.drain.report import DrainRun
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
@@ -60,7 +60,7 @@ def with_advice_on_budget(
     if best_step := next(_steps_to_satisfy_budget(simulated, has_fix=has_fix), None):
         steps.append(best_step)
     # Nothing shows that an unknown operator ever lifts its budget.
-    steps += [replace(step, is_guess=True) for step in unknown_owner_steps(simulated)]
+    steps += [replace(step, is_guess=True) for step in unsimulated_operator_steps(simulated)]
     return [*fixes, *map(Candidate.of_manual_step, steps)]
 
 
@@ -80,7 +80,7 @@ def _steps_to_satisfy_budget(
         # An obstacle is the reason why an operator lets its budget keep the pod.
         obstacle = operators.obstacle(key, blocked.pod)
         if obstacle and obstacle.advice:
-            command = kubectl("uncordon", blocked.pod.node) if obstacle.uncordons else ""
+            command = kubectl("uncordon", blocked.pod.node) if obstacle.advises_uncordon else ""
             step = ManualStep(obstacle.advice, command=command, result=_ALLOWS_EVICTION)
             yield step if command else step.with_check(budget_check(key))
         if mover := operators.mover_pod(key):
@@ -92,12 +92,12 @@ def _steps_to_satisfy_budget(
         pods = [obstacle.waits_for] if obstacle else covered_pods(world, key)
         # A pod that only the simulation has created does not exist, and cannot be repaired.
         real_pods = [p for p in pods if p and not (p.terminal or simulated.is_new(p))]
-        if first_down(live for live in real_pods if live.node or not has_fix):
+        if first_down_pod(live for live in real_pods if live.node or not has_fix):
             awaited = _pods_to_get_ready(simulated, key, real_pods, pending_first=not has_fix)
             yield _repair_step(awaited, world.initial.cluster)
         elif not obstacle:
             # New pods that fail are assumed to have the fault of the evicted ones.
-            failing = world.initial.unready.of(world.store.workload_of(blocked.pod))
+            failing = world.initial.unready.failing_pods_of(world.store.workload_of(blocked.pod))
             if failing:
                 yield _repair_step(failing[:1], world.initial.cluster)
 
@@ -133,16 +133,16 @@ def _pods_to_get_ready(
     return down[: max(needed, 1)]
 
 
-def last_check(simulated: SimulatedMaintenance) -> Check:
+def stuck_drain_check(simulated: SimulatedMaintenance) -> Check:
     """Return a read-only command that shows more about a stuck drain for which no fix is known."""
     if simulated.blocked:
         blocked = simulated.blocked[0]
         if blocked.budgets:
             budget = simulated.world.snapshot.all(PodDisruptionBudget)[blocked.budgets[0]]
-            return checks.described(budget, "its events, and the owner who can loosen it")
+            return checks.describe_object(budget, "its events, and the owner who can loosen it")
         # A pod that only the simulation has created does not exist, so no command can show it.
         if not simulated.is_new(blocked.pod):
-            return checks.described(blocked.pod.pod, "its controller, and its last events")
+            return checks.describe_object(blocked.pod.pod, "its controller, and its last events")
     node = simulated.stopped_at or simulated.maintenance.nodes[0]
     return checks.node_pods(node, "the pods that have to leave")
 
@@ -169,7 +169,9 @@ def _repair_step(pods: Sequence[LivePod], cluster: ClusterView) -> ManualStep:
     step = replace(step, is_guess=True)  # so that any simulated fix is listed first
     if fault.state == OUT_OF_MEMORY:
         action = f"{action}, with a higher memory limit for {fault.container}"
-        step = replace(step, action=action, diff=memory_diff(first_pod.pod, fault.container))
+        step = replace(
+            step, action=action, diff=higher_memory_limit_diff(first_pod.pod, fault.container)
+        )
     log = log_command(first_pod.pod, fault.container)
     return step.with_check(Check(log, "why it has crashed"))
 
@@ -182,7 +184,7 @@ def _has_failing_container(pod: Pod) -> bool:
 
 
 def _events_check(live: LivePod) -> Check:
-    return checks.described(live.pod, "why it is not Ready")
+    return checks.describe_object(live.pod, "why it is not Ready")
 
 
 def _deletion_step(live: LivePod) -> ManualStep:
@@ -196,7 +198,7 @@ def _deletion_step(live: LivePod) -> ManualStep:
     return step.with_check(_events_check(live))
 
 
-def manual_fixes(simulated: SimulatedMaintenance, run: DrainRun) -> tuple[Candidate, ...]:
+def last_resort_fixes(simulated: SimulatedMaintenance, run: DrainRun) -> tuple[Candidate, ...]:
     """Return advice on operators' budgets, lost local volumes and a managed service's timeout."""
     return tuple(map(Candidate.of_manual_step, _last_resort_steps(simulated, run)))
 
@@ -213,7 +215,9 @@ def _steps_for_tied_pod(
     replacement = simulated.maintenance.replacement
     if not node or not simulated.is_new(awaited):
         return
-    owner = simulated.operators.managed_of(awaited) or simulated.world.store.workload_of(awaited)
+    owner = simulated.operators.managed_resource_of(awaited) or simulated.world.store.workload_of(
+        awaited
+    )
     list_pods = kubectl("get", "pods", "-n", awaited.pod.namespace, "-o", "wide")
 
     if replacement is not None and replacement.comes_back is NodeReturn.NEW_NAME:
@@ -237,7 +241,9 @@ def _steps_for_tied_pod(
         initial = simulated.world.initial
         operators = simulated.operators
         on_node = (initial.store.pods[view.key] for view in initial.cluster.nodes[node].pods)
-        to_delete = tuple(sorted(p.key for p in on_node if operators.managed_of(p) == owner))
+        to_delete = tuple(
+            sorted(p.key for p in on_node if operators.managed_resource_of(p) == owner)
+        )
         commands = [delete_command(to_delete)]
         # Without the cordon, the pods would come back at once.
         if cordon_command := cordon([node], initial.cluster):
@@ -281,7 +287,9 @@ def _operator_budget_steps(simulated: SimulatedMaintenance, run: DrainRun) -> It
                 remedy=RemedyKind.LOOSEN_BUDGET,
             ).with_check(budget_check(key))
         obstacle = simulated.operators.obstacle(key, blocked.pod)
-        awaited = obstacle.waits_for if obstacle else first_down(covered_pods(simulated.world, key))
+        awaited = (
+            obstacle.waits_for if obstacle else first_down_pod(covered_pods(simulated.world, key))
+        )
         if managed and awaited and not awaited.node and not run.lost_claims:
             yield from _steps_for_tied_pod(simulated, awaited, blocked.pod)
 
@@ -306,7 +314,10 @@ def _last_resort_steps(simulated: SimulatedMaintenance, run: DrainRun) -> Iterat
         options = replace(simulated.maintenance.options, timeout_seconds=0)  # 0 means no limit
         yield ManualStep(
             "Drain such nodes with kubectl before the upgrade, which waits for their pods",
-            (Row(Label.NOTE, "or raise the drain timeout of the node pool"), *option_harm(options)),
+            (
+                Row(Label.NOTE, "or raise the drain timeout of the node pool"),
+                *option_harm_rows(options),
+            ),
             drain_command(timed_out_nodes[:1], options),
             result="the pods have time to stop",
             remedy=RemedyKind.DRAIN_FLAG,

@@ -27,7 +27,7 @@ def drain_command(nodes: Sequence[str], options: DrainOptions) -> str:
     return kubectl("drain", *nodes, *sorted(options.flags))
 
 
-def option_harm(options: DrainOptions) -> Iterator[Row]:
+def option_harm_rows(options: DrainOptions) -> Iterator[Row]:
     """Yield a warning on what a drain with an upgrade's options deletes, if anything.
 
     An upgrade implies options such as --force, which the user has never typed.
@@ -41,7 +41,7 @@ def option_harm(options: DrainOptions) -> Iterator[Row]:
         yield Row(Label.HARM, f"deletes {' and '.join(losses)}, as the upgrade does")
 
 
-def with_node_steps(fix: Fix, stuck: SimulatedMaintenance) -> Fix:
+def with_drain_commands(fix: Fix, stuck: SimulatedMaintenance) -> Fix:
     """Return the fix with the drain commands that the user should get.
 
     A fix that takes the nodes one by one gets commands for each node. Another fix has a drain
@@ -63,7 +63,7 @@ def with_node_steps(fix: Fix, stuck: SimulatedMaintenance) -> Fix:
     if options_edit is None:
         flags = sorted(plan.options.flags)
     else:
-        flags = sorted({*options_edit.every, *options_edit.added})
+        flags = sorted({*options_edit.all_options, *options_edit.added})
 
     code = order_edit.code
     steps = [step for step in fix.steps if step.code not in (code, AddDrainOptions.code)]

@@ -16,9 +16,9 @@ from kschedx.advice.kubectl.diffs import field_diff
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.operators import Operated, operator_of_pod
+from kschedx.model.cluster.operators import OperatorResource, operator_of_pod
 from kschedx.model.cluster.printed_commands import kubectl, log_command
-from kschedx.model.ecosystem.operator_budgets import UNSIMULATED, UnsimulatedOperator
+from kschedx.model.ecosystem.operator_budgets import UNSIMULATED_OPERATORS, UnsimulatedOperator
 from kschedx.replay.simulate.live_pod import LivePod
 
 
@@ -50,7 +50,7 @@ def mover_step(simulated: SimulatedMaintenance, blocked: LivePod, mover: LivePod
     return reading_step(action, log, look_for=look_for)
 
 
-def unknown_owner_steps(simulated: SimulatedMaintenance) -> Iterator[ManualStep]:
+def unsimulated_operator_steps(simulated: SimulatedMaintenance) -> Iterator[ManualStep]:
     """Yield the advice for the first blocking budget whose operator is not simulated."""
     if not simulated.blocked:
         return
@@ -59,7 +59,7 @@ def unknown_owner_steps(simulated: SimulatedMaintenance) -> Iterator[ManualStep]
         owner = simulated.operators.unknown_owner(key)  # the custom resource that owns the budget
         if not owner:
             continue
-        operator = UNSIMULATED.get(owner.group, UnsimulatedOperator())
+        operator = UNSIMULATED_OPERATORS.get(owner.group, UnsimulatedOperator())
         if operator.instances and _has_single_pod(blocked.pod, owner, simulated):
             yield from _single_instance_steps(key, owner, operator)
         else:
@@ -76,7 +76,9 @@ def _cordon_command(live: LivePod, simulated: SimulatedMaintenance) -> str:
     return cordon([live.node] if live.node in cluster.nodes else [], cluster)
 
 
-def _has_single_pod(live: LivePod, owner: Operated, simulated: SimulatedMaintenance) -> bool:
+def _has_single_pod(
+    live: LivePod, owner: OperatorResource, simulated: SimulatedMaintenance
+) -> bool:
     """Return whether the custom resource `owner` has just one active pod before the drain."""
     initial = simulated.world.initial
     pods = initial.store.pods.in_namespace(live.pod.namespace)
@@ -84,7 +86,7 @@ def _has_single_pod(live: LivePod, owner: Operated, simulated: SimulatedMaintena
 
 
 def _single_instance_steps(
-    key: str, owner: Operated, operator: UnsimulatedOperator
+    key: str, owner: OperatorResource, operator: UnsimulatedOperator
 ) -> list[ManualStep]:
     """Return the two ways to move a database that has no replica to switch over to.
 
@@ -114,7 +116,7 @@ def _single_instance_steps(
 
 def _cordon_or_inspect_step(
     key: str,
-    owner: Operated,
+    owner: OperatorResource,
     operator: UnsimulatedOperator,
     blocked: LivePod,
     simulated: SimulatedMaintenance,

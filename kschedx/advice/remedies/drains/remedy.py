@@ -13,12 +13,12 @@ from typing import Final, cast
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.edit import Edits
-from kschedx.advice.remedies.drains.manual import manual_fixes, with_advice_on_budget
+from kschedx.advice.remedies.drains.manual import last_resort_fixes, with_advice_on_budget
 from kschedx.advice.remedies.drains.room import with_node_edits
 from kschedx.advice.remedies.drains.ways import (
     DrainRemedy,
     DrainTrial,
-    Remedies,
+    PodRemedies,
     edit_identity,
 )
 from kschedx.advice.remedies.remedy import Remedy
@@ -28,54 +28,54 @@ from kschedx.advice.trials.search import Trial
 from kschedx.base.record import Record, field, replace
 from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION, UnevictedPod
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
-from kschedx.changes.scenarios.drain.variants import never_leaves, with_quick_stops
+from kschedx.changes.scenarios.drain.variants import stays_despite_room, with_quick_stops
 from kschedx.changes.verdicts.risk import RiskCode
 
 _MAX_DEPTH: Final = 5
 """Maximum number of remedies, such as adding a node, that one fix combines."""
 
 REMEDIES: Final[tuple[DrainRemedy, ...]] = (
-    Remedies.wait_differently,
-    Remedies.respect_cordon,
-    Remedies.narrow_budget,
-    Remedies.add_instance,
-    Remedies.one_at_a_time,
-    Remedies.restart,
-    Remedies.evict_unhealthy,
-    Remedies.honor_taints,
-    Remedies.scale_up,
-    Remedies.reorder_nodes,
-    Remedies.relax_rule,
-    Remedies.move_pods,
-    Remedies.add_node,
-    Remedies.delete_extra_budget,
-    Remedies.count_in_pods,
-    Remedies.allow_one_eviction,
-    Remedies.loosen_in_resource,
+    PodRemedies.wait_differently,
+    PodRemedies.respect_cordon,
+    PodRemedies.narrow_budget,
+    PodRemedies.add_instance,
+    PodRemedies.one_at_a_time,
+    PodRemedies.restart,
+    PodRemedies.evict_unhealthy,
+    PodRemedies.honor_taints,
+    PodRemedies.scale_up,
+    PodRemedies.reorder_nodes,
+    PodRemedies.relax_rule,
+    PodRemedies.move_pods,
+    PodRemedies.add_node,
+    PodRemedies.delete_extra_budget,
+    PodRemedies.count_in_pods,
+    PodRemedies.allow_one_eviction,
+    PodRemedies.loosen_via_operator,
 )
 """The remedies for a blocked pod, in the order in which they are tried."""
 
 PREFERRED_REMEDIES: Final[tuple[DrainRemedy, ...]] = (
-    Remedies.respect_cordon,
-    Remedies.narrow_budget,
-    Remedies.one_at_a_time,
-    Remedies.reorder_nodes,
-    Remedies.add_node,
-    Remedies.count_in_pods,
+    PodRemedies.respect_cordon,
+    PodRemedies.narrow_budget,
+    PodRemedies.one_at_a_time,
+    PodRemedies.reorder_nodes,
+    PodRemedies.add_node,
+    PodRemedies.count_in_pods,
 )
 """The remedies whose fixes can rank highest, with a kind before `RemedyKind.STEP_ASIDE`."""
 
 
-def for_stuck_drain(goal: Goal) -> Iterator[Trial]:
+def propose_for_stuck_drain(goal: Goal) -> Iterator[Trial]:
     """Yield a fix for each remedy that works, and --disable-eviction as the last resort."""
     blockers = goal.blockers
     if blockers is None or not _is_stuck(blockers.stuck):
         return
     stuck = blockers.stuck
-    blocked_by_budgets = tuple(blockers.pods.values())
+    blocked_by_budgets = tuple(blockers.pod_by_budget.values())
     builder = _FixBuilder(goal, stuck, blocked_by_budgets, REMEDIES)
     # If only one fix is shown, the search can stop at a fix that no other could outrank.
-    if goal.wanted == 1 and (best := builder.unbeatable_candidates()):
+    if goal.shown_fix_count == 1 and (best := builder.unbeatable_candidates()):
         yield from best
         return
     yield from builder.candidates()
@@ -88,8 +88,8 @@ def for_stuck_drain(goal: Goal) -> Iterator[Trial]:
     drained_nodes = plan.nodes if plan.replacement is None else (stuck.stopped_at,)
     has_other_node = not plan.cluster.nodes.keys() <= set(drained_nodes)
     # Bypass the budgets only if the pods have nowhere to go, or if there is no other advice.
-    if not has_other_node or not advice_for_drain(goal, goal.working):
-        bypass = _FixBuilder(goal, stuck, blocked_by_budgets, (Remedies.bypass_budgets,))
+    if not has_other_node or not advice_for_drain(goal, goal.working_fixes):
+        bypass = _FixBuilder(goal, stuck, blocked_by_budgets, (PodRemedies.bypass_budgets,))
         yield from islice(bypass.candidates(), 1)
 
 
@@ -99,12 +99,12 @@ def advice_for_drain(goal: Goal, fixes: Sequence[Candidate]) -> Sequence[Candida
         return fixes
     # If kubectl lacks an option, a budget shows only in the drain that has the option.
     at_budget = blockers.with_options if blockers.has_budget_behind_options else blockers.stuck
-    # This also holds if there is no fix at all. An edit's `ask` names who must agree to it.
+    # This also holds if there is no fix at all. An edit's `approver` names who must agree to it.
     has_only_risky_flags = all(
-        fix.remedy_kind is RemedyKind.DRAIN_FLAG and any(edit.ask for edit in fix.edits)
+        fix.remedy_kind is RemedyKind.DRAIN_FLAG and any(edit.approver for edit in fix.edits)
         for fix in fixes
     )
-    last_resorts = manual_fixes(blockers.stuck, goal.drain.run) if has_only_risky_flags else ()
+    last_resorts = last_resort_fixes(blockers.stuck, goal.drain.run) if has_only_risky_flags else ()
     return with_advice_on_budget(at_budget, (*last_resorts, *fixes))
 
 
@@ -135,11 +135,11 @@ class _FixBuilder(Record):
         for remedy in self.remedies:
             yield from self._complete(replace(empty, preferred=remedy))
         # Try each fix without one of its edits. If that works, the caller drops the longer fix.
-        for fix in self.goal.working:  # the caller appends to this list during the loop
+        for fix in self.goal.working_fixes:  # the caller appends to this list during the loop
             identities = frozenset(map(edit_identity, fix.edits))
             if 1 < len(identities) <= _MAX_DEPTH:
                 for omitted in sorted(identities, key=repr):
-                    yield from self._complete(replace(empty, only=identities - {omitted}))
+                    yield from self._complete(replace(empty, allowed_edits=identities - {omitted}))
 
     def unbeatable_candidates(self) -> list[Trial]:
         """Return the harmless fixes that outrank any fix which the other remedies could give."""
@@ -188,7 +188,7 @@ class _FixBuilder(Record):
             isinstance(first_edit, AddNode) and len(trial.edits) > 1 and simulated.left_pending
         ):
             return None
-        add_more = first_edit.for_more(1)
+        add_more = first_edit.for_more_pods(1)
         step = add_more.linked_step(self.stuck.blocked[0].pod.pod, self.stuck.maintenance.cluster)
         edits = (add_more, *trial.edits[1:])
         steps = (step, *trial.steps[1:])
@@ -199,13 +199,13 @@ class _FixBuilder(Record):
     def _simulate(self, trial: DrainTrial) -> tuple[Trial, SimulatedMaintenance]:
         """Return the trial in the form that the search takes, and its simulated drain."""
         candidate = Trial(trial.edits, scenario=trial.plan, steps=trial.steps)
-        simulated = cast("SimulatedMaintenance", self.goal.simulate(candidate).part)
+        simulated = cast("SimulatedMaintenance", self.goal.simulate(candidate).simulated_part)
         # With the edits, an upgrade may get further, and then exceed the service's time limit
         # because of long grace periods. That is no fault of the edits, so let pods stop at once.
         is_upgrade_within_time = trial.plan.replacement and not with_quick_stops(self.stuck)
         if is_upgrade_within_time and (quick_plan := with_quick_stops(simulated)):
             # The goal caches its simulations by their edits, which stay the same.
-            del self.goal.tried[trial.edits, self.goal.owner, False]
+            del self.goal.simulated_trials[trial.edits, self.goal.owner, False]
             return self._simulate(replace(trial, plan=quick_plan))
         return candidate, simulated
 
@@ -223,7 +223,7 @@ class _FixBuilder(Record):
             return None
         handled_budgets = {first.budgets}
         for other in others:
-            if other.budgets not in handled_budgets and never_leaves(simulated, other):
+            if other.budgets not in handled_budgets and stays_despite_room(simulated, other):
                 handled_budgets.add(other.budgets)
                 extended = self._extend(extended, simulated, other) or extended
         return extended
@@ -235,10 +235,10 @@ class _FixBuilder(Record):
 
         Return None if no remedy applies to that pod.
         """
-        for_pod = Remedies(self.stuck, trial, simulated, blocked, self.room_cache)
+        for_pod = PodRemedies(self.stuck, trial, simulated, blocked, self.room_cache)
         # The nodes are reordered only in the fix that prefers this remedy.
-        fallbacks = (remedy for remedy in self.remedies if remedy != Remedies.reorder_nodes)
-        for remedy in dict.fromkeys((Remedies.add_needed_options, trial.preferred, *fallbacks)):
+        fallbacks = (remedy for remedy in self.remedies if remedy != PodRemedies.reorder_nodes)
+        for remedy in dict.fromkeys((PodRemedies.add_needed_options, trial.preferred, *fallbacks)):
             allowed = (candidate for candidate in remedy(for_pod) if candidate.is_allowed)
             if extended := next(allowed, None):
                 used_preferred = trial.used_preferred or remedy == trial.preferred
@@ -248,6 +248,6 @@ class _FixBuilder(Record):
 
 REMEDY: Final = Remedy(
     against_risk=dict.fromkeys(
-        (RiskCode.REFUSED, RiskCode.STUCK, RiskCode.DEADLINE), for_stuck_drain
+        (RiskCode.REFUSED, RiskCode.STUCK, RiskCode.DEADLINE), propose_for_stuck_drain
     )
 )

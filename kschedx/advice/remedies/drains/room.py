@@ -10,9 +10,9 @@ from collections.abc import Callable, Iterator
 from functools import cache, partial
 from typing import Final
 
-from kschedx.advice.edits.edit import Edits, PodEdit, kind_of
+from kschedx.advice.edits.edit import Edits, PodEdit, remedy_kind_of
 from kschedx.advice.edits.placement import HonorTaints
-from kschedx.advice.remedies.new_nodes.more_room import Ending, MoreRoom
+from kschedx.advice.remedies.new_nodes.more_room import RoomSearch, SimulationEnding
 from kschedx.advice.remedies.node_search.edit_sets import is_fixable
 from kschedx.advice.remedies.node_search.search import Hints, solve_pod
 from kschedx.advice.remedies.relax_pod_affinity import with_preferred_anti_affinity
@@ -23,16 +23,16 @@ from kschedx.changes.scenarios.drain.maintenance import Maintenance, SimulatedMa
 from kschedx.changes.scenarios.pending_pod import evidence_of
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.operators import operator_of_pod
-from kschedx.replay.engine.causes.neighbours import PodToBeApartFrom
+from kschedx.replay.engine.causes.neighbours import PodAntiAffinityConflict
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
 
 _MAX_NEW_NODES: Final = 200
-Wanted = Callable[[SimulatedMaintenance], list[LivePod]]
+PendingPodSelector = Callable[[SimulatedMaintenance], list[LivePod]]
 """A function that selects the Pending pods of a simulated drain which should get a node."""
 
 
-def looser_rules(world: World, live: LivePod, workload: Rollable) -> Iterator[Edits]:
+def find_looser_rules(world: World, live: LivePod, workload: Rollable) -> Iterator[Edits]:
     """Yield the changes of a workload's placement rules with which its Pending pod gets a node.
 
     `live` is that pod, and `world` is the cluster at the end of the simulated drain.
@@ -40,7 +40,9 @@ def looser_rules(world: World, live: LivePod, workload: Rollable) -> Iterator[Ed
 
     def only_relaxes_rules(edits: Edits) -> bool:
         # `HonorTaints` is left out, because drains have a remedy of their own for it.
-        is_rule = kind_of(edits) is RemedyKind.RELAX_RULE and HonorTaints not in map(type, edits)
+        is_rule = remedy_kind_of(edits) is RemedyKind.RELAX_RULE and HonorTaints not in map(
+            type, edits
+        )
         return is_rule and all(isinstance(edit, PodEdit) for edit in edits)
 
     evidence = evidence_of(world, live)
@@ -49,14 +51,16 @@ def looser_rules(world: World, live: LivePod, workload: Rollable) -> Iterator[Ed
     hints = Hints(allows=only_relaxes_rules)
     fixes = solve_pod(evidence.attempt, evidence.cluster, world.scheduler, hints, Review())
     yield from (fix.edits for fix in fixes if not fix.harm)
-    is_kept_apart = any(isinstance(group.cause, PodToBeApartFrom) for group in evidence.left)
+    is_kept_apart = any(
+        isinstance(group.cause, PodAntiAffinityConflict) for group in evidence.remaining_groups
+    )
     if is_kept_apart:  # by its own anti-affinity
         yield from reversed(list(with_preferred_anti_affinity(workload)))
 
 
-def room_for_drain(
+def prepare_room_search(
     simulated: SimulatedMaintenance, plan: Maintenance
-) -> Callable[[Wanted], MoreRoom]:
+) -> Callable[[PendingPodSelector], RoomSearch]:
     """Return a function that sets up the search for new nodes or moves for a stuck drain.
 
     Its argument selects the pods that must not stay Pending. The searches for different pods share
@@ -73,22 +77,24 @@ def room_for_drain(
         choices = simulated.choices.repeat()  # the same order of events
         return with_node_edits(plan, edits).simulate(choices) if edits else simulated
 
-    def simulate(wanted: Wanted, edits: Edits) -> Ending:
+    def simulate(wanted: PendingPodSelector, edits: Edits) -> SimulationEnding:
         after = run_with(edits)
         pending = [live for live in wanted(after) if live.key not in after.world.not_checked]
-        return Ending(is_solved=not pending, pending=lambda: evidence_of(after.world, pending[0]))
+        return SimulationEnding(
+            is_solved=not pending, explain_pending_pod=lambda: evidence_of(after.world, pending[0])
+        )
 
-    def room_for(wanted: Wanted) -> MoreRoom:
+    def room_for(wanted: PendingPodSelector) -> RoomSearch:
         stay_cordoned = plan.nodes
         if plan.replacement and not all(map(simulated.is_new, wanted(simulated))):
             # A pod that is Pending already can use a node whose turn in the upgrade comes later.
             stay_cordoned = (simulated.stopped_at,)
-        return MoreRoom(
+        return RoomSearch(
             cluster,
             control_plane.scheduler,
             simulate=cache(partial(simulate, wanted)),
             max_nodes=min(pod_count, _MAX_NEW_NODES),
-            models=plan.nodes,
+            nodes_to_copy=plan.nodes,
             stay_cordoned=stay_cordoned,
             autoscaling=control_plane.autoscaling,
         )
@@ -106,7 +112,7 @@ def competitors_for_new_node(
     simulation may win in the cluster.
     """
     world = after.world
-    awaited_keys = {live.key for live in stuck.awaited}
+    awaited_keys = {live.key for live in stuck.awaited_pods}
     bindings = [e for e in world.events if e.code == "bound" and e.pod.key in awaited_keys]
     new_nodes = {e.node for e in bindings if e.node not in stuck.world.initial.cluster.nodes}
     if not new_nodes:

@@ -13,7 +13,7 @@ from typing import Final
 
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.drains import (
-    BYPASS,
+    DISABLE_EVICTION,
     AddDrainOptions,
     AddInstance,
     AddReplicaForDrain,
@@ -38,8 +38,8 @@ from kschedx.advice.remedies.drains.edits import (
 )
 from kschedx.advice.remedies.drains.room import (
     competitors_for_new_node,
-    looser_rules,
-    room_for_drain,
+    find_looser_rules,
+    prepare_room_search,
     with_node_edits,
 )
 from kschedx.advice.trials.search import Trial
@@ -52,20 +52,20 @@ from kschedx.changes.scenarios.drain.kubectl import (
 )
 from kschedx.changes.scenarios.drain.maintenance import Maintenance, SimulatedMaintenance
 from kschedx.changes.scenarios.drain.node_replacement import NodeReplacement
-from kschedx.changes.scenarios.drain.operators.operators import Managed
-from kschedx.changes.scenarios.drain.variants import never_leaves, without_budgets
+from kschedx.changes.scenarios.drain.operators.operators import ManagedResource
+from kschedx.changes.scenarios.drain.variants import stays_despite_room, without_budgets
 from kschedx.changes.scenarios.rollout.change import with_replicas
 from kschedx.model.api.node import NO_SCHEDULE, Node
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.workloads.rollable import Rollable, as_rollable
 from kschedx.model.api.workloads.workload import Scalable
-from kschedx.model.cluster.budgets import never_allows
+from kschedx.model.cluster.budgets import never_allows_eviction
 from kschedx.model.cluster.new_nodes import permanent_taints
 from kschedx.model.cluster.operators import operator_of_pod
 from kschedx.model.cluster.ownership import Owner, is_custom_workload
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.revisions import with_restart_annotation
-from kschedx.model.ecosystem.operator_budgets import UNSIMULATED
+from kschedx.model.ecosystem.operator_budgets import UNSIMULATED_OPERATORS
 from kschedx.model.ecosystem.taints import NOT_READY
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.controllers.disruption import covered_pods, uncountable_pods
@@ -85,12 +85,14 @@ class DrainTrial(Trial, kw_only=True):
     used_preferred: bool = False
     """Whether the remedy `preferred`, such as adding a node, is already part of this fix."""
     steps: tuple[Step, ...] = ()
-    only: frozenset[object] | None = None
+    allowed_edits: frozenset[object] | None = None
     """The `edit_identity` of each edit that the trial may use; None allows all edits."""
 
     @property
     def is_allowed(self) -> bool:
-        return self.only is None or self.only.issuperset(map(edit_identity, self.edits))
+        return self.allowed_edits is None or self.allowed_edits.issuperset(
+            map(edit_identity, self.edits)
+        )
 
     def with_edit(self, edit: Edit, plan: Maintenance, step: Step) -> DrainTrial:
         """Return a copy of this candidate fix with one more edit and its instruction, `step`.
@@ -143,7 +145,7 @@ def is_only_copy(simulated: SimulatedMaintenance, blocked: UnevictedPod) -> bool
     return workload.desired_pods == 1 and bool(workload.claim_templates)
 
 
-class Remedies(Record):
+class PodRemedies(Record):
     """The ways to let one blocked pod leave its node.
 
     Each public method is a remedy. It yields `trial` with more edits, or nothing if it does not
@@ -156,7 +158,7 @@ class Remedies(Record):
     simulated: SimulatedMaintenance
     """The drain with the edits so far. The pod `blocked` stops it."""
     blocked: UnevictedPod
-    searched: dict[object, list[Edits]]
+    room_cache: dict[object, list[Edits]]
     """The results of the searches for room so far. Most trials ask for the same."""
 
     @property
@@ -196,7 +198,7 @@ class Remedies(Record):
         earlier = next((e for e in self.trial.edits if isinstance(e, AddDrainOptions)), None)
         if earlier is not None:
             added = tuple(dict.fromkeys((*earlier.added, *added)))
-            losing_data = (*earlier.with_data, *losing_data)
+            losing_data = (*earlier.pods_losing_data, *losing_data)
         edit = AddDrainOptions(drained, added, options.flags, losing_data)
         trial = self.trial.without_edits(AddDrainOptions)
         return trial.with_edit(edit, plan, self._step_for(edit, plan))
@@ -259,7 +261,7 @@ class Remedies(Record):
             return
         # The workload needs a rolling update with maxSurge, and a kind that kubectl can restart.
         can_restart = workload.replica_limits is not None and not is_custom_workload(workload.kind)
-        is_edited = any(Owner.of(other) == Owner.of(workload) for other in self.plan.first)
+        is_edited = any(Owner.of(other) == Owner.of(workload) for other in self.plan.applied_first)
         if can_restart and not is_edited and self.plan.replacement is None:
             edit = RestartElsewhere(workload.kind, key_of(workload), nodes=self.plan.nodes)
             yield self._with_workload_edit(edit, with_restart_annotation(workload))
@@ -272,20 +274,20 @@ class Remedies(Record):
         """Set nodeTaintsPolicy to Honor, so that topology spread ignores the cordoned node."""
         workload = self._blocked_workload()
         if workload is not None and self.blocked.why is BlockReason.BUDGET:
-            for edit in HonorTaints.for_all(workload.template.spec):
+            for edit in HonorTaints.for_each_topology_key(workload.template.spec):
                 yield self._with_workload_edit(edit, edit.apply_to_workload(workload))
 
     def relax_rule(self) -> Iterator[DrainTrial]:
         """Relax the rule that keeps a Pending replica of the blocked pod off all other nodes."""
         workload = self._blocked_workload()
-        pending = (*self.simulated.awaited, *self.simulated.left_pending)
+        pending = (*self.simulated.awaited_pods, *self.simulated.left_pending)
         if workload is None or self.blocked.why is not BlockReason.BUDGET:
             return
         owner = Owner.of(workload)
         replicas = [live for live in pending if self.world.store.workload_of(live) == owner]
         if not replicas:
             return
-        for edits in looser_rules(self.world, replicas[0], workload):
+        for edits in find_looser_rules(self.world, replicas[0], workload):
             trial = self.trial
             changed = workload
             for edit in edits:
@@ -314,8 +316,12 @@ class Remedies(Record):
             return
         budget = self.world.snapshot.all(PodDisruptionBudget)[self.blocked.budgets[0]]
         pod_count = budget.status.expected_pods
-        is_enough = not never_allows(budget.spec, pod_count + 1)
-        if pod_count and never_allows(budget.spec, pod_count) and (is_enough or pod_count == 1):
+        is_enough = not never_allows_eviction(budget.spec, pod_count + 1)
+        if (
+            pod_count
+            and never_allows_eviction(budget.spec, pod_count)
+            and (is_enough or pod_count == 1)
+        ):
             before = workload.replicas
             cordoned = () if self.plan.replacement else self.plan.nodes
             edit = AddReplicaForDrain(
@@ -356,18 +362,18 @@ class Remedies(Record):
         """
         has_added = any(isinstance(edit, AddNode) for edit in self.trial.edits)
         if self.blocked.why is BlockReason.BUDGET and not has_added:
-            yield from self._with_room(Remedies._find_nodes)
+            yield from self._with_room(PodRemedies._find_nodes)
 
     def _find_nodes(self) -> list[Edits]:
         stuck = self.simulated
-        room_for = room_for_drain(stuck, self.plan)
+        room_for = prepare_room_search(stuck, self.plan)
 
         def all_pending(run: SimulatedMaintenance) -> list[LivePod]:
-            return [*run.awaited, *run.left_pending, *competitors_for_new_node(stuck, run)]
+            return [*run.awaited_pods, *run.left_pending, *competitors_for_new_node(stuck, run)]
 
-        if stuck.awaited:
+        if stuck.awaited_pods:
             for_all = room_for(all_pending).find()
-            for_awaited = room_for(lambda run: run.awaited).find()
+            for_awaited = room_for(lambda run: run.awaited_pods).find()
             if for_all and any(isinstance(edit, AddNode) for edit in for_awaited):
                 return [for_all]
             if for_all or for_awaited:
@@ -378,20 +384,20 @@ class Remedies(Record):
         """Move a few replicas between the other nodes, so that the evicted pods find room."""
         has_moved = any(isinstance(edit, MovePod) for edit in self.trial.edits)
         if self.blocked.why is BlockReason.BUDGET and not has_moved:
-            yield from self._with_room(Remedies._find_moves)
+            yield from self._with_room(PodRemedies._find_moves)
 
     def _find_moves(self) -> list[Edits]:
-        room_for = room_for_drain(self.simulated, self.plan)
-        search = room_for(lambda run: [*run.awaited, *run.left_pending])
+        room_for = prepare_room_search(self.simulated, self.plan)
+        search = room_for(lambda run: [*run.awaited_pods, *run.left_pending])
         return [search.find_moves(at_any_price=False)]
 
-    def _with_room(self, find: Callable[[Remedies], list[Edits]]) -> Iterator[DrainTrial]:
+    def _with_room(self, find: Callable[[PodRemedies], list[Edits]]) -> Iterator[DrainTrial]:
         """Yield a trial for each set of edits that `find` returns, unless it adds nothing new."""
         # The id is a safe key, because the search keeps all its simulations alive.
         key = find, self.trial.edits, id(self.simulated)
-        if key not in self.searched:
-            self.searched[key] = find(self)
-        for edits in self.searched[key]:
+        if key not in self.room_cache:
+            self.room_cache[key] = find(self)
+        for edits in self.room_cache[key]:
             if new_edits := tuple(edit for edit in edits if edit not in self.trial.edits):
                 yield self._with_cluster_edits(new_edits)
 
@@ -405,7 +411,9 @@ class Remedies(Record):
     def bypass_budgets(self) -> Iterator[DrainTrial]:
         """Let kubectl drain delete the pods, which no budget prevents."""
         if self.blocked.budgets:
-            yield self._with_options(replace(self.plan.options, disable_eviction=True), (BYPASS,))
+            yield self._with_options(
+                replace(self.plan.options, disable_eviction=True), (DISABLE_EVICTION,)
+            )
 
     def delete_extra_budget(self) -> Iterator[DrainTrial]:
         """Delete the most permissive of several budgets that cover the blocked pod."""
@@ -450,7 +458,9 @@ class Remedies(Record):
         plan = self.plan
         blocked = self.blocked
         drains_several = plan.replacement is None and len(plan.nodes) > 1
-        lacks_room = blocked.why is BlockReason.BUDGET and not never_leaves(self.simulated, blocked)
+        lacks_room = blocked.why is BlockReason.BUDGET and not stays_despite_room(
+            self.simulated, blocked
+        )
         option_edits = [edit for edit in self.trial.edits if isinstance(edit, AddDrainOptions)]
         has_other_edits = len(option_edits) < len(self.trial.edits)
         if drains_several and lacks_room and not has_other_edits:
@@ -462,7 +472,7 @@ class Remedies(Record):
                 trial = trial.with_edit(new_edit, changed, self._step_for(new_edit, plan))
             yield trial
 
-    def loosen_in_resource(self) -> Iterator[DrainTrial]:
+    def loosen_via_operator(self) -> Iterator[DrainTrial]:
         """Change a custom resource so that its operator allows one eviction, or has no budgets."""
         plan = self.plan
         simulated = self.simulated
@@ -483,7 +493,7 @@ class Remedies(Record):
                 edit = SetOperatorField(*_resource_and_group(managed), path, value)
                 yield from self._with_new_edit(edit, without_budgets(plan, keys))
 
-    def _operator_budgets(self) -> Iterator[tuple[str, Managed]]:
+    def _operator_budgets(self) -> Iterator[tuple[str, ManagedResource]]:
         """Yield (budget, custom resource) for each of the pod's budgets that an operator writes."""
         for key in self.blocked.budgets:
             if managed := self.simulated.operators.writer_of(key):
@@ -503,7 +513,7 @@ class Remedies(Record):
         if self.stuck.operators.writer_of(edit.budget):
             return  # the operator would revert it
         owner = self.stuck.operators.unknown_owner(edit.budget)
-        if owner and owner.group in UNSIMULATED:
+        if owner and owner.group in UNSIMULATED_OPERATORS:
             return  # it guards data, and its operator has a way of its own to lift it
         changed = edit.apply_to_cluster(plan.cluster).snapshot
         if changed.all(PodDisruptionBudget) != plan.cluster.snapshot.all(PodDisruptionBudget):
@@ -514,8 +524,10 @@ class Remedies(Record):
 
         The workload is changed before the first node is drained.
         """
-        others = (other for other in self.plan.first if Owner.of(other) != Owner.of(changed))
-        plan = replace(self.plan, first=(*others, changed))
+        others = (
+            other for other in self.plan.applied_first if Owner.of(other) != Owner.of(changed)
+        )
+        plan = replace(self.plan, applied_first=(*others, changed))
         step = self._step_for(edit, self.plan)
         if isinstance(edit, PodEdit):
             original = self.plan.snapshot.get(type(changed), f"{changed.namespace}/{changed.name}")
@@ -532,15 +544,17 @@ class Remedies(Record):
         """
         owner = self.world.store.workload_of(self.blocked.pod)
         workload = self.world.initial.store.workloads.get(owner) if owner is not None else None
-        edited_versions = (edited for edited in self.plan.first if Owner.of(edited) == owner)
+        edited_versions = (
+            edited for edited in self.plan.applied_first if Owner.of(edited) == owner
+        )
         workload = next(edited_versions, workload)
         return as_rollable(workload) if isinstance(workload, Scalable) else None
 
 
-def _resource_and_group(managed: Managed) -> tuple[ObjectIdentity, str]:
+def _resource_and_group(managed: ManagedResource) -> tuple[ObjectIdentity, str]:
     """Return the custom resource and its API group, the first fields of an edit of it."""
     return ObjectIdentity(*managed.owner), managed.resource.group
 
 
-DrainRemedy = Callable[[Remedies], Iterator[DrainTrial]]
-"""One of the public methods of `Remedies`, such as `Remedies.add_node`."""
+DrainRemedy = Callable[[PodRemedies], Iterator[DrainTrial]]
+"""One of the public methods of `PodRemedies`, such as `PodRemedies.add_node`."""

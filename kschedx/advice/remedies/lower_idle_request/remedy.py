@@ -8,7 +8,7 @@ so that it can replace a cut that they have proposed without knowing the use.
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.advice.remedies.node_search.remedy import is_searched
+from kschedx.advice.remedies.node_search.remedy import can_search_edits
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trials.incident import Incident, Proposal
 from kschedx.model.api.metrics import PodMetrics
@@ -19,7 +19,7 @@ def _revise(incident: Incident) -> Iterator[Proposal]:
     evidence = incident.evidence
     if evidence is None or incident.outcomes is None or incident.waiting_is_enough:
         return
-    if not (evidence.shortage and evidence.snapshot.all(PodMetrics) and is_searched(incident)):
+    if not (evidence.shortage and evidence.snapshot.all(PodMetrics) and can_search_edits(incident)):
         return
 
     # Few snapshots have metrics, so the search is imported only when it is needed.

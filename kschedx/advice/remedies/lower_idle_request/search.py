@@ -17,10 +17,10 @@ from kschedx.advice.edits.workloads import SetStrategy
 from kschedx.advice.harm import forbidden_reason
 from kschedx.advice.kubectl import checks
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.trials.amounts import least
+from kschedx.advice.trials.amounts import minimize_amounts
 from kschedx.advice.trials.fix_rule import DOES_NOT_HELP, ONLY_MOVES
 from kschedx.advice.trials.incident import Incident
-from kschedx.advice.trials.outcomes import Outcomes
+from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.base.record import Record, replace
 from kschedx.base.work import Allowance, SearchKind
 from kschedx.diagnosis.explain.evidence import Evidence
@@ -33,11 +33,11 @@ from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import MEMORY
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.operators import followers_of, operator_of_pod
+from kschedx.model.cluster.operators import init_containers_following, operator_of_pod
 from kschedx.model.cluster.ownership import Owner, is_one_per_node, rollable_owner
-from kschedx.model.cluster.use import MEASURED, ContainerUse
+from kschedx.model.cluster.use import MEASURED_RESOURCES, ContainerUse
 from kschedx.model.snapshot.snapshot import key_of
-from kschedx.replay.simulate.experiment import Wanted
+from kschedx.replay.simulate.experiment import WantedOutcome
 from kschedx.replay.simulate.outcome import Outcome, StopCode
 
 
@@ -61,7 +61,7 @@ class UnusedRoom(Record):
     """The workload whose pod waits, with the fixes that have been found so far."""
     evidence: Evidence
     shortage: Shortage
-    outcomes: Outcomes
+    outcomes: OutcomeSimulator
     """The simulator for a neighbour's rollout, in the cluster as it is now."""
 
     def candidates(self) -> Iterator[Candidate]:
@@ -69,7 +69,9 @@ class UnusedRoom(Record):
 
         If there is neither, yield the advice to measure a workload whose peak use is unknown.
         """
-        if self.shortage.resource not in MEASURED or self._succeeds_cleanly((), self.incident.pod):
+        if self.shortage.resource not in MEASURED_RESOURCES or self._succeeds_cleanly(
+            (), self.incident.pod
+        ):
             return
         own_request = self._most_oversized_request(self.incident.pod)
         own_fix = None
@@ -101,7 +103,7 @@ class UnusedRoom(Record):
             request.requested,
             request.least,
             request.container,
-            followers=followers_of(pod, request.container, cluster.snapshot),
+            followers=init_containers_following(pod, request.container, cluster.snapshot),
             keeps_limit=bool(operator_of_pod(pod, cluster.snapshot)),
             is_unused=True,
         )
@@ -153,12 +155,15 @@ class UnusedRoom(Record):
                 edits = self._deepest_admitted(deepest)
                 if not self._is_enough(edits):
                     continue
-                # `least` finds the mildest version of the edits that still passes a test.
+                # `minimize_amounts` finds the mildest version of the edits that still passes a
+                # test.
                 if not self._only_moves_a_pod(edits):
-                    return self._build_candidate(least(edits, self._is_enough), request)
+                    return self._build_candidate(minimize_amounts(edits, self._is_enough), request)
                 # A DaemonSet needs room on each of its nodes, which no move gives it.
                 if is_one_per_node(self.incident.pod) and self._frees_whole_pod(edits):
-                    return self._build_candidate(least(edits, self._frees_whole_pod), request)
+                    return self._build_candidate(
+                        minimize_amounts(edits, self._frees_whole_pod), request
+                    )
                 self.incident.review.reject(Candidate(edits), ONLY_MOVES)
                 return None
             self.incident.review.reject(Candidate(deepest), DOES_NOT_HELP)
@@ -172,16 +177,18 @@ class UnusedRoom(Record):
         edit = edits[0]
         if not isinstance(edit, LowerOtherRequest):
             return False
-        token_cut = replace(edit.cut, after=edit.cut.before - 1)
-        return self._is_enough((replace(edit, cut=token_cut),))
+        token_cut = replace(edit.request_edit, after=edit.request_edit.before - 1)
+        return self._is_enough((replace(edit, request_edit=token_cut),))
 
     def _frees_whole_pod(self, edits: Edits) -> bool:
         """Return whether a neighbour's cut works, and is as large as the waiting pod's request."""
         edit = edits[0]
         if not isinstance(edit, LowerOtherRequest):
             return False
-        needed = self.evidence.attempt.pod.spec_requests.get(edit.cut.resource, 0)
-        return edit.cut.before - edit.cut.after >= needed and self._is_enough(edits)
+        needed = self.evidence.attempt.pod.spec_requests.get(edit.request_edit.resource, 0)
+        return edit.request_edit.before - edit.request_edit.after >= needed and self._is_enough(
+            edits
+        )
 
     def _deepest_admitted(self, deepest: Edits) -> Edits:
         """Return the deepest version of a cut that is not refused, as by a LimitRange's minimum.
@@ -191,7 +198,7 @@ class UnusedRoom(Record):
         if not self._is_refused(deepest):
             return deepest
         # The smallest cut comes first, so the allowed versions are followed by the refused ones.
-        milder: list[Edits] = [(edit,) for edit in deepest[0].milder()]
+        milder: list[Edits] = [(edit,) for edit in deepest[0].milder_versions()]
         allowed_count = bisect_left(milder, x=True, key=self._is_refused)
         return milder[allowed_count - 1] if allowed_count else deepest
 
@@ -201,14 +208,14 @@ class UnusedRoom(Record):
         For a neighbour, that unwraps the `LowerOtherRequest`.
         """
         if isinstance(edit := edits[0], LowerOtherRequest):
-            return edit.parts, edit.pod_in(self.evidence.snapshot)
+            return edit.neighbour_edits, edit.neighbour_pod(self.evidence.snapshot)
         return edits, self.incident.pod
 
     def _outcome(self, edits: Edits, pod: Pod) -> Outcome | None:
         """Simulate the edits, and return how far the workload of `pod` gets; None if unknown."""
         if pod is self.incident.pod:
-            return self.incident.outcome(edits, Wanted.WITHOUT_VICTIMS)
-        return self.outcomes.of(edits, pod, Wanted.WITHOUT_VICTIMS)
+            return self.incident.outcome(edits, WantedOutcome.WITHOUT_VICTIMS)
+        return self.outcomes.of(edits, pod, WantedOutcome.WITHOUT_VICTIMS)
 
     def _is_refused(self, edits: Edits) -> bool:
         """Return whether the cut is forbidden, or the API server would refuse the new pods."""
@@ -259,8 +266,8 @@ class UnusedRoom(Record):
         snapshot = self.evidence.snapshot
         if not isinstance(edit, LowerOtherRequest) or edit.strategy:
             return False
-        workload = rollable_owner(edit.pod_in(snapshot), snapshot)
-        milder = edit.milder()
+        workload = rollable_owner(edit.neighbour_pod(snapshot), snapshot)
+        milder = edit.milder_versions()
         if not (milder and workload and workload.replica_limits) or self._is_enough((milder[-1],)):
             return False
         return self._is_enough((_without_surge(milder[-1], workload),))
@@ -292,8 +299,8 @@ class UnusedRoom(Record):
         used = self.evidence.unit(request.cut.resource).part(use.highest)
         used = f"up to {used} per pod" if use.running > 1 else used
         text = f"it uses {used}, but that is one short sample"
-        if use.witnesses < use.running:
-            text += f" of {use.witnesses} of its {use.running} pods"
+        if use.measured_pods < use.running:
+            text += f" of {use.measured_pods} of its {use.running} pods"
         return text
 
     def _evidence_rows(self, request: _Oversized) -> Iterator[Row]:
@@ -301,9 +308,9 @@ class UnusedRoom(Record):
         yield Row(Label.UNSURE, self._describe_sample(request))
         resource = request.cut.resource
         use = request.use
-        if use.bounded_by:
+        if use.bounding_vpa:
             upper_bound = self.evidence.unit(resource).part(use.recommended)
-            text = f"VerticalPodAutoscaler {use.bounded_by} recommends at most {upper_bound}"
+            text = f"VerticalPodAutoscaler {use.bounding_vpa} recommends at most {upper_bound}"
             yield Row(Label.NOTE, text)
         # An HPA measures use as a share of the request, so a lower request can make it scale up.
         if not self.evidence.snapshot.read(HorizontalPodAutoscaler, request.pod.namespace):

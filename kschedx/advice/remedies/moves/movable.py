@@ -1,17 +1,17 @@
 """Decides which running pods may be moved to make room for a Pending pod, and at what price.
 
 To move a pod is to evict it from a cordoned node, so that its replacement runs elsewhere. The
-`Price` says how much that disturbs its workload, from harmless to downtime. `PROTECTIONS` lists
+`MovePrice` says how much that disturbs its workload, from harmless to downtime. `PROTECTIONS` lists
 the reasons for which a pod is never moved, and docs/preemption.md has them for users.
 """
 
 from collections.abc import Callable, Collection
 from typing import Final
 
-from kschedx.advice.edits.move_price import Price, count_pods
+from kschedx.advice.edits.move_price import MovePrice, count_pods
 from kschedx.base.record import Record, cached_property
 from kschedx.base.work import Units, charge_work
-from kschedx.diagnosis.rows.evictions import group_clause
+from kschedx.diagnosis.rows.evictions import restart_group_clause
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget, ResourceQuota
 from kschedx.model.api.release import Release
@@ -37,30 +37,30 @@ from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.admission.admit import Admission
 
 
-class Movable(Record, dict=True):
+class MovablePods(Record, dict=True):
     """Says which pods of a cluster may be moved for one waiting pod, and remembers the answers."""
 
     waiting: PodView
     """The Pending pod that needs the room."""
     cluster: ClusterView
 
-    def price(self, view: PodView) -> Price | None:
+    def price(self, view: PodView) -> MovePrice | None:
         """Return what it costs to move the pod; None if it must stay."""
         if view.key not in self._prices:
             charge_work(Units.MOVE_PRICED)
             is_protected = any(protects(view, self) for protects in PROTECTIONS)
             price = None if is_protected else self._price_of_move(view)
             # A pod of higher priority than the waiting pod is moved only if that does it no harm.
-            is_spared = view.priority > self.waiting.priority and price is not Price.HARMLESS
+            is_spared = view.priority > self.waiting.priority and price is not MovePrice.HARMLESS
             self._prices[view.key] = None if is_spared else price
         return self._prices[view.key]
 
-    def workload(self, key: str) -> object:
+    def workload_key(self, key: str) -> object:
         """Return a value that identifies the workload of the pod with this "namespace/name"."""
         return top_controller_key(self.cluster.snapshot.all(Pod)[key], self.cluster.snapshot)
 
     @cached_property
-    def _prices(self) -> dict[str, Price | None]:
+    def _prices(self) -> dict[str, MovePrice | None]:
         return {}
 
     @cached_property
@@ -69,7 +69,7 @@ class Movable(Record, dict=True):
 
     def budgets_of(self, view: PodView) -> list[PodDisruptionBudget]:
         budgets = self.cluster.snapshot.all(PodDisruptionBudget)
-        return [budgets[key] for key in self._budget_index.of(view.pod)]
+        return [budgets[key] for key in self._budget_index.covering(view.pod)]
 
     def owner_of(self, view: PodView) -> Workload | None:
         """Return the pod's direct controller, such as its ReplicaSet; None if none is known."""
@@ -86,70 +86,70 @@ class Movable(Record, dict=True):
             self._lost_by_owner[key] = _find_irreplaceable_pods(owner, self.cluster)
         return self._lost_by_owner[key]
 
-    def _price_of_move(self, view: PodView) -> Price:
+    def _price_of_move(self, view: PodView) -> MovePrice:
         """Return the price of moving a pod that none of the `PROTECTIONS` keeps in place."""
         pod = view.pod
         kind = workload_kind(view.pod.metadata.controller)
         if kind.runs_to_completion:
-            return Price.LOST_WORK
+            return MovePrice.LOST_WORK
         if count_pods(pod, self.cluster).placed == 1:
-            return Price.DOWNTIME
+            return MovePrice.DOWNTIME
         has_state = kind.has_ordinals or any(claim_name(pod, volume) for volume in pod.spec.volumes)
         has_other_ready_pod = count_pods(pod, self.cluster).ready > int(pod.ready)
         if has_state or not has_other_ready_pod or operator_of_pod(pod, self.cluster.snapshot):
-            return Price.RESTART
-        return Price.HARMLESS
+            return MovePrice.RESTART
+        return MovePrice.HARMLESS
 
 
-def _is_not_recreated(view: PodView, _: Movable) -> bool:
+def _is_not_recreated(view: PodView, _: MovablePods) -> bool:
     kind = workload_kind(view.pod.metadata.controller)
     return not (kind.recreates_deleted_pods or kind.runs_to_completion)
 
 
-def _is_terminating(view: PodView, _: Movable) -> bool:
+def _is_terminating(view: PodView, _: MovablePods) -> bool:
     return view.terminating
 
 
-def _is_tied_to_its_node(view: PodView, movable: Movable) -> bool:
+def _is_tied_to_its_node(view: PodView, movable: MovablePods) -> bool:
     """Return whether the replacement would get the same node, as a DaemonSet's or by nodeName."""
     owner = movable.owner_of(view)
     return is_one_per_node(view.pod) or (owner is not None and bool(owner.template.spec.node_name))
 
 
-def _uses_host_path(view: PodView, _: Movable) -> bool:
+def _uses_host_path(view: PodView, _: MovablePods) -> bool:
     return any(volume.host_path is not None for volume in view.pod.spec.volumes)
 
 
-def _asks_to_stay(view: PodView, movable: Movable) -> bool:
+def _asks_to_stay(view: PodView, movable: MovablePods) -> bool:
     """Return whether an annotation such as `do-not-disrupt` or `safe-to-evict` protects the pod."""
     return asks_to_stay(view.pod, movable.cluster.calendar)
 
 
-def _has_system_priority(view: PodView, _: Movable) -> bool:
+def _has_system_priority(view: PodView, _: MovablePods) -> bool:
     return view.pod.spec.priority_class_name.startswith("system-")
 
 
-def _has_several_budgets(view: PodView, movable: Movable) -> bool:
+def _has_several_budgets(view: PodView, movable: MovablePods) -> bool:
     # The API server refuses to evict such a pod.
     return len(movable.budgets_of(view)) > 1
 
 
-def _has_used_up_its_budget(view: PodView, movable: Movable) -> bool:
+def _has_used_up_its_budget(view: PodView, movable: MovablePods) -> bool:
     return any(not budget.status.disruptions_allowed for budget in movable.budgets_of(view))
 
 
-def _is_of_the_waiting_workload(view: PodView, movable: Movable) -> bool:
+def _is_of_the_waiting_workload(view: PodView, movable: MovablePods) -> bool:
     return top_controller_key(view.pod, movable.cluster.snapshot) == top_controller_key(
         movable.waiting.pod, movable.cluster.snapshot
     )
 
 
-def _stops_other_pods(view: PodView, movable: Movable) -> bool:
+def _stops_other_pods(view: PodView, movable: MovablePods) -> bool:
     """Return whether the pod's deletion may stop others of its group, as in a LeaderWorkerSet."""
-    return bool(group_clause([view.key], movable.cluster.snapshot))
+    return bool(restart_group_clause([view.key], movable.cluster.snapshot))
 
 
-def _would_fail_its_job(view: PodView, movable: Movable) -> bool:
+def _would_fail_its_job(view: PodView, movable: MovablePods) -> bool:
     """Return whether one more failed pod would exceed the backoffLimit of the pod's Job."""
     for owner in owners_of(view.pod, movable.cluster.snapshot):
         if isinstance(owner, Workload) and owner.runs_to_completion:
@@ -157,12 +157,12 @@ def _would_fail_its_job(view: PodView, movable: Movable) -> bool:
     return False
 
 
-def _would_not_come_back(view: PodView, movable: Movable) -> bool:
+def _would_not_come_back(view: PodView, movable: MovablePods) -> bool:
     owner = movable.owner_of(view)
     return owner is not None and view.key in movable.lost_if_evicted(owner)
 
 
-PROTECTIONS: Final[tuple[Callable[[PodView, Movable], bool], ...]] = (
+PROTECTIONS: Final[tuple[Callable[[PodView, MovablePods], bool], ...]] = (
     _is_not_recreated,
     _is_terminating,
     _is_tied_to_its_node,

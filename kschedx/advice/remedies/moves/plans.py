@@ -16,10 +16,10 @@ from kschedx.advice.fix import MoveOutcome
 from kschedx.advice.remedies.moves.search import MovePlan, MoveSearch
 from kschedx.advice.remedies.new_nodes.models import node_like
 from kschedx.advice.trials.culprit import blamed_pods
-from kschedx.advice.trials.outcomes import Outcomes
+from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.review import Review
 from kschedx.base.record import Record, replace
-from kschedx.diagnosis.explain.forecasts.deletions import suspects
+from kschedx.diagnosis.explain.forecasts.deletions import indirect_blockers
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.node_kinds import is_one_computer
 from kschedx.model.cluster.pod_view import PodView
@@ -30,10 +30,10 @@ from kschedx.replay.engine.causes.cause import FilterResult
 from kschedx.replay.engine.causes.optional import NO_DEVICES
 from kschedx.replay.engine.scheduler import Ability, Scheduler
 from kschedx.replay.simulate.control_plane import ControlPlane
-from kschedx.replay.simulate.experiment import after_waiting
+from kschedx.replay.simulate.experiment import simulate_waiting
 from kschedx.replay.simulate.placing import find_fitting_node
 
-MAX_WAITING: Final = 20
+MAX_PODS_TO_PLACE: Final = 20
 """The most waiting pods that one search places. Its five moves hardly make room for more."""
 _MAX_NEW_NODES: Final = 3
 """The most nodes that a fix adds, so that the moved pods have somewhere to go."""
@@ -50,8 +50,8 @@ class MoveSolver(Record):
     may_move: Callable[[PodView], bool]
     """Returns False for a running pod that the caller wants to stay where it is."""
 
-    def plans(
-        self, known: Sequence[Candidate], outcomes: Outcomes | None, review: Review
+    def find_fixes(
+        self, known: Sequence[Candidate], outcomes: OutcomeSimulator | None, review: Review
     ) -> list[Candidate]:
         """Return a list with the best fix, or an empty list. Set `review.moves` to the result.
 
@@ -62,13 +62,13 @@ class MoveSolver(Record):
         plan = None
         if blamed := {pod.key for pod in blamed_pods(review.problem)}:
             solver = replace(self, may_move=lambda pod: pod.key in blamed and self.may_move(pod))
-            plan, review.moves = solver._find_best_fix(outcomes, has_node_fix=has_node_fix)
+            plan, review.move_outcome = solver._find_best_fix(outcomes, has_node_fix=has_node_fix)
         if plan is None:
-            plan, review.moves = self._find_best_fix(outcomes, has_node_fix=has_node_fix)
+            plan, review.move_outcome = self._find_best_fix(outcomes, has_node_fix=has_node_fix)
         return [plan] if plan else []
 
     def _find_best_fix(
-        self, outcomes: Outcomes | None, *, has_node_fix: bool
+        self, outcomes: OutcomeSimulator | None, *, has_node_fix: bool
     ) -> tuple[Candidate | None, MoveOutcome | None]:
         """Return the best fix or None, and how the search has ended or None if none has run.
 
@@ -119,7 +119,7 @@ class MoveSolver(Record):
         The first search is for all `pods`. More follow if the first pod depends on `pinned_node`:
         for that pod alone, and then with copies of that node which can take the moved pods.
         """
-        if len(pods) <= MAX_WAITING:
+        if len(pods) <= MAX_PODS_TO_PLACE:
             yield pods, ()
         if not pinned_node:
             return
@@ -130,23 +130,23 @@ class MoveSolver(Record):
             return  # The user cannot add a node by hand.
         if new_node := node_like(cluster.nodes[pinned_node]):
             for extra_nodes in range(_MAX_NEW_NODES):
-                yield pods[:1], (new_node.for_more(extra_nodes),)
+                yield pods[:1], (new_node.for_more_pods(extra_nodes),)
 
     def _search(
-        self, pods: Sequence[PodView], new_nodes: Edits, outcomes: Outcomes | None
+        self, pods: Sequence[PodView], new_nodes: Edits, outcomes: OutcomeSimulator | None
     ) -> MovePlan:
         """Add the new nodes, if any, and search for the moves that make room for `pods`."""
         _, cluster = apply_all(new_nodes, self.attempt.pod.pod, self.cluster)
         if new_nodes:
             # A new node joins before the moves, so the pods that already wait take its room first.
             waiting = sorted(cluster.waiting.values(), key=lambda pod: -pod.priority)
-            for other in islice((pod for pod in waiting if pod not in pods), MAX_WAITING):
+            for other in islice((pod for pod in waiting if pod not in pods), MAX_PODS_TO_PLACE):
                 if node := find_fitting_node(other, cluster, self.scheduler):
                     cluster = self.scheduler.bind(other, cluster, node)
             if outcomes:
                 cluster = _with_later_pods(cluster, self.cluster.nodes, outcomes.control_plane)
-        pods_in_the_way = suspects(self.attempt, self.cluster)
-        return MoveSearch(pods, cluster, self.scheduler, self.may_move, pods_in_the_way).best()
+        pods_in_the_way = indirect_blockers(self.attempt, self.cluster)
+        return MoveSearch(pods, cluster, self.scheduler, self.may_move, pods_in_the_way).best_plan()
 
 
 def _with_later_pods(
@@ -156,7 +156,7 @@ def _with_later_pods(
 
     For example, a StatefulSet creates its next pod once the pod before it runs.
     """
-    world = after_waiting(control_plane, cluster.snapshot)
+    world = simulate_waiting(control_plane, cluster.snapshot)
     if world is None:
         return cluster
     existing_pods = cluster.snapshot.all(Pod)

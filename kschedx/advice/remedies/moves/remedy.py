@@ -14,9 +14,9 @@ from typing import TYPE_CHECKING, Final
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.moves import MovePod
 from kschedx.advice.remedies.diagnosis_steps.common_steps import wait_step
-from kschedx.advice.remedies.node_search.remedy import is_noise, is_searched
+from kschedx.advice.remedies.node_search.remedy import can_search_edits, is_fix_needless
 from kschedx.advice.remedies.node_search.search import waiting_siblings
-from kschedx.advice.remedies.remedy import LACKS_PODS, Remedy
+from kschedx.advice.remedies.remedy import RISKS_OF_MISSING_PODS, Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.incident import Incident, Proposal
@@ -34,7 +34,7 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
     evidence = incident.evidence
     if evidence is None or incident.outcomes is None or incident.is_tested_with_change:
         return
-    if is_noise(incident) or not is_searched(incident):
+    if is_fix_needless(incident) or not can_search_edits(incident):
         return
     # The pod needs no move if it gets a node by itself, or once it is recreated from the newer
     # revision of its StatefulSet.
@@ -51,7 +51,7 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
     cluster = incident.cluster_with_all_pods
     siblings = waiting_siblings(evidence.pod, cluster)
     solver = MoveSolver(evidence.attempt, siblings, cluster, incident.scheduler, _is_real)
-    yield from solver.plans(incident.fixes, incident.outcomes, incident.review)
+    yield from solver.find_fixes(incident.fixes, incident.outcomes, incident.review)
 
 
 def _is_real(pod: PodView) -> bool:
@@ -59,22 +59,26 @@ def _is_real(pod: PodView) -> bool:
     return not pod.pod.metadata.uid.startswith(SIMULATED_UID_PREFIX)
 
 
-def before_change(goal: Goal) -> Iterator[Trial]:
+def propose_moves_before_change(goal: Goal) -> Iterator[Trial]:
     """Yield a trial of harmless moves to make before the user's change, so that its pods fit.
 
     The trial has no edits if no such moves are found.
     """
-    from kschedx.advice.remedies.new_nodes.room_for_change import room_for  # it is slow to import
+    from kschedx.advice.remedies.new_nodes.room_for_change import (
+        room_search_for,  # it is slow to import
+    )
 
-    if would_be_shown(RemedyKind.MOVE_POD, goal.working) and (room := room_for(goal)):
+    if would_be_shown(RemedyKind.MOVE_POD, goal.working_fixes) and (room := room_search_for(goal)):
         yield Trial(room.find_moves(at_any_price=False), is_exact=True)
 
 
-def moves_in_chain(candidate: Candidate, _: ProblemFacts) -> bool:
+def has_chain_of_moves(candidate: Candidate, _: ProblemFacts) -> bool:
     """Return whether the fix moves a pod only to make room for another pod that it moves."""
     moves = [edit for edit in candidate.edits if isinstance(edit, MovePod)]
     source_nodes = {move.node for move in moves}
-    return any(move.place in source_nodes for move in moves)
+    return any(move.new_node in source_nodes for move in moves)
 
 
-REMEDY: Final = Remedy(propose=_propose, against_risk=dict.fromkeys(LACKS_PODS, before_change))
+REMEDY: Final = Remedy(
+    propose=_propose, against_risk=dict.fromkeys(RISKS_OF_MISSING_PODS, propose_moves_before_change)
+)

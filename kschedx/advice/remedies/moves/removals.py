@@ -55,7 +55,7 @@ def room_after_removals(
     return tuple(counts)
 
 
-def most_placed(rooms: Iterable[Sequence[int]], removals: int) -> int:
+def max_pods_placed(rooms: Iterable[Sequence[int]], removals: int) -> int:
     """Return an upper bound on how many waiting pods fit, with this many removals on all nodes.
 
     `rooms` has the result of `room_after_removals` for each node.

@@ -13,11 +13,16 @@ from functools import cached_property
 from itertools import islice
 from typing import Final
 
-from kschedx.advice.edits.move_price import Price
+from kschedx.advice.edits.move_price import MovePrice
 from kschedx.advice.edits.moves import MovePod
 from kschedx.advice.fix import MoveOutcome
-from kschedx.advice.remedies.moves.movable import Movable
-from kschedx.advice.remedies.moves.removals import Pods, Removals, most_placed, room_after_removals
+from kschedx.advice.remedies.moves.movable import MovablePods
+from kschedx.advice.remedies.moves.removals import (
+    Pods,
+    Removals,
+    max_pods_placed,
+    room_after_removals,
+)
 from kschedx.advice.remedies.moves.spare_room import SpareRoom
 from kschedx.advice.remedies.new_nodes.counts import takes_node
 from kschedx.base.record import Record, replace
@@ -68,7 +73,7 @@ class _State(Record):
     @property
     def key(self) -> object:
         """A value that is equal for states with the same cordons and moves, in any order."""
-        return frozenset((move.pod, move.place) for move in self.moves), self.cordoned
+        return frozenset((move.pod, move.new_node) for move in self.moves), self.cordoned
 
 
 class MoveSearch:
@@ -92,7 +97,7 @@ class MoveSearch:
         self.waiting = tuple(pods)
         self._start = _State(cluster, self.waiting)
         self._scheduler = scheduler
-        self._movable = Movable(pods[0], cluster)
+        self._movable = MovablePods(pods[0], cluster)
         self._room = SpareRoom(cluster)
         self._may_move = may_move
         self._max_moves = max_moves
@@ -105,7 +110,7 @@ class MoveSearch:
         self._competitors.sort(key=lambda pod: (-pod.priority, pod.key))
 
         # `_search` resets these three.
-        self._max_price = Price.HARMLESS
+        self._max_price = MovePrice.HARMLESS
         self._was_cut_short = False
         self._seen: set[object] = set()
 
@@ -116,20 +121,20 @@ class MoveSearch:
         self._rooms: dict[object, Sequence[int]] = {}
 
     @cached_property
-    def harmless(self) -> MovePlan:
+    def harmless_plan(self) -> MovePlan:
         """A plan with up to three harmless moves that no other waiting pod can spoil."""
-        return self._search(Price.HARMLESS, min(self._max_moves, MAX_HARMLESS_MOVES))
+        return self._search(MovePrice.HARMLESS, min(self._max_moves, MAX_HARMLESS_MOVES))
 
-    def best(self) -> MovePlan:
+    def best_plan(self) -> MovePlan:
         """Return a harmless plan, or else the plan with the fewest moves at any price.
 
         A plan at any price makes no room for competitors, and only names them.
         """
-        if self.harmless.moves:
-            return self.harmless
+        if self.harmless_plan.moves:
+            return self.harmless_plan
         competitors = self._competitors
         self._competitors = []
-        plan = self._search(max(Price), self._max_moves)
+        plan = self._search(max(MovePrice), self._max_moves)
         if not plan.moves:
             return plan
         after_moves = self._start.cluster
@@ -142,7 +147,7 @@ class MoveSearch:
                 competitor_keys.append(pod.key)
         return replace(plan, competitors=tuple(competitor_keys))
 
-    def in_order(self, keys: Sequence[str]) -> tuple[MovePod, ...]:
+    def replay_moves(self, keys: Sequence[str]) -> tuple[MovePod, ...]:
         """Return the moves of the pods with these keys, in this order, without a search.
 
         The nodes of all these pods are cordoned first. Return () if a replacement gets no node.
@@ -154,7 +159,7 @@ class MoveSearch:
         end_state = next(self._move_all(tuple(pods), cordoned_state, limit=0), None)
         return () if end_state is None else self._build_plan(end_state).moves
 
-    def _search(self, max_price: Price, max_moves: int) -> MovePlan:
+    def _search(self, max_price: MovePrice, max_moves: int) -> MovePlan:
         """Return the plan with the fewest moves, or a plan without moves that says why not."""
         self._max_price = max_price
         self._was_cut_short = False
@@ -204,8 +209,8 @@ class MoveSearch:
             else:
                 # The last command also cleans up after a failed move, so it covers all nodes.
                 uncordons = tuple(name for name in all_cordons if name not in already_cordoned)
-            workload = self._movable.workload(move.pod)
-            later_workloads = [self._movable.workload(later.pod) for later in later_moves]
+            workload = self._movable.workload_key(move.pod)
+            later_workloads = [self._movable.workload_key(later.pod) for later in later_moves]
             moves.append(
                 replace(
                     move,
@@ -325,14 +330,16 @@ class MoveSearch:
         indirect = []
         for name, pods in choices:
             stop_if_out_of_work()
-            without_room = sum(not self._room.has_place(pod, name, cluster) for pod in pods)
+            without_room = sum(
+                not self._room.has_room_elsewhere(pod, name, cluster) for pod in pods
+            )
             if not without_room:
                 yield name, pods
             elif without_room <= spare_moves:
                 indirect.append((name, pods))
         yield from indirect
 
-    def _may_place_all(self, state: _State, moves_left: int, max_price: Price | None) -> bool:
+    def _may_place_all(self, state: _State, moves_left: int, max_price: MovePrice | None) -> bool:
         """Return False if so few moves cannot free enough, wherever the moved pods go.
 
         If `max_price` is None, every pod counts as movable.
@@ -340,9 +347,9 @@ class MoveSearch:
         open_to_any = frozenset[str]().union(*set(map(self._room.open_nodes, state.waiting)))
         charge_work(Units.NODE_OR_POD_PASSED * len(open_to_any))
         rooms = (self._room_on(state.cluster.nodes[name], max_price) for name in open_to_any)
-        return most_placed(rooms, moves_left) >= len(state.waiting)
+        return max_pods_placed(rooms, moves_left) >= len(state.waiting)
 
-    def _room_on(self, node: NodeView, max_price: Price | None) -> Sequence[int]:
+    def _room_on(self, node: NodeView, max_price: MovePrice | None) -> Sequence[int]:
         """Return how many waiting pods fit the node at best, after 0, 1, 2 and more removals."""
         key = node.name, node.pods, max_price
         if key not in self._rooms:
@@ -433,7 +440,7 @@ class MoveSearch:
         """Compute the result of `_evict`, without its cache."""
         node = pod.pod.spec.node_name
         # This cheap check saves most runs of the scheduler.
-        if not self._room.has_place(pod, node, state.cluster):
+        if not self._room.has_room_elsewhere(pod, node, state.cluster):
             return None
         replacement, cluster = state.cluster.without_pods([pod.key]).with_replacement(pod.pod)
         best_nodes = self._best_nodes(replacement, cluster)
@@ -441,7 +448,7 @@ class MoveSearch:
         if not best_nodes or not set(best_nodes).isdisjoint(state.cordoned):
             return None
         other_cordons = tuple(name for name in state.cordoned if name != node)
-        price = self._movable.price(pod) or Price.HARMLESS
+        price = self._movable.price(pod) or MovePrice.HARMLESS
         move = MovePod(pod.key, node, best_nodes[0], price, other_cordons)
         cluster = self._scheduler.bind(replacement, cluster, best_nodes[0])
         return replace(state, cluster=cluster, moves=(*state.moves, move))

@@ -41,7 +41,7 @@ class SpareRoom:
             self._open_nodes_by_pod[pod.key] = self._open_nodes_by_access[access_id]
         return self._open_nodes_by_pod[pod.key]
 
-    def has_place(self, pod: PodView, source: str, cluster: ClusterView) -> bool:
+    def has_room_elsewhere(self, pod: PodView, source: str, cluster: ClusterView) -> bool:
         """Return whether the pod has room on a node that it may use, other than node `source`."""
         needs = self.open_nodes(pod), frozenset(pod.requests.items())
         return any(name != source for name in cluster.cached_for_pods(_find_nodes_with_room, needs))
@@ -63,7 +63,8 @@ class SpareRoom:
             for resource in lacking:
                 lacking[resource] -= max(spare_amount(node, resource), 0)
             has_first_move = has_first_move or any(
-                self.has_place(pod, node.name, self._cluster) and may_move(pod) for pod in node.pods
+                self.has_room_elsewhere(pod, node.name, self._cluster) and may_move(pod)
+                for pod in node.pods
             )
             if has_first_move and all(amount <= 0 for amount in lacking.values()):
                 return True

@@ -10,7 +10,8 @@ takes fewer nodes to add them one at a time, the fix has both numbers.
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from kschedx.advice.edits.added_nodes import AddNode, needs_zone
+from kschedx.advice.edits.added_nodes import AddNode
+from kschedx.advice.edits.required_labels import needs_zone
 from kschedx.advice.remedies.moves.removals import spare_amount
 from kschedx.base.record import Record, replace
 from kschedx.base.work import MAX_EXTRA_WORK
@@ -27,7 +28,7 @@ from kschedx.replay.engine.scheduler import Ability, Scheduler
 from kschedx.replay.simulate.placing import (
     bind_to_best,
     in_queue_order,
-    may_use,
+    may_take_node,
     work_to_place,
 )
 
@@ -58,12 +59,14 @@ def find_competitors(
         return []
     own_keys = {pod.key for pod in pods}
     empty_node = node.empty_node(cluster)
-    plain_copy = replace(node, room=()).empty_node(cluster) if node.room else None
+    plain_copy = (
+        replace(node, larger_resources=()).empty_node(cluster) if node.larger_resources else None
+    )
     groups: dict[str, list[PodView]] = {}
     for key, pod in cluster.waiting.items():
-        if key in own_keys or not may_use(pod, empty_node):
+        if key in own_keys or not may_take_node(pod, empty_node):
             continue
-        if not (plain_copy and may_use(pod, plain_copy)):
+        if not (plain_copy and may_take_node(pod, plain_copy)):
             groups.setdefault(scheduler.equivalence_key(pod), []).append(pod)
     if not groups:
         return []
@@ -83,7 +86,7 @@ def takes_node(
     pod: PodView, node: NodeView, cluster: ClusterView, before: ClusterView, scheduler: Scheduler
 ) -> bool:
     """Return whether a waiting pod fits `node` in `cluster`, and fitted no node in `before`."""
-    if not may_use(pod, node) or scheduler.hold_verdict(pod, cluster) is not None:
+    if not may_take_node(pod, node) or scheduler.hold_verdict(pod, cluster) is not None:
         return False
     rules = scheduler.rules_if_tried(pod, cluster)
     return rules is not None and rules.fits(node) and not fits_now(pod, before, scheduler)
@@ -193,13 +196,15 @@ class _Placer:
             scheduler.reads_beyond_node(pod, cluster) or fits_now(pod, cluster, scheduler)
             for pod in distinct_pods
         )
-        self._start = cluster if uses_old_nodes else cluster.with_only([])
+        self._start = cluster if uses_old_nodes else cluster.with_only_nodes([])
         self.models = [node]
         """The kinds of nodes to add: just `node`, or one for each zone if the pods need zones."""
         if any(needs_zone(pod.pod, cluster) for pod in distinct_pods):
-            own_zone = dict(node.labels).get(ZONE) or cluster.nodes[node.like].labels.get(ZONE)
+            own_zone = dict(node.labels).get(ZONE) or cluster.nodes[node.copied_node].labels.get(
+                ZONE
+            )
             skipped_zones = {own_zone, *dead_zones(cluster.snapshot.all(Node))}
-            pool = pools_of(cluster).by_node[node.like]
+            pool = pools_of(cluster).by_node[node.copied_node]
             other_zones = (zone for zone in pool.zones if zone not in skipped_zones)
             self.models = [replace(node, in_zone=True), *map(node.for_zone, other_zones)]
 

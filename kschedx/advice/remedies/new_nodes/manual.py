@@ -14,9 +14,9 @@ from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.autoscaler import status_command
 from kschedx.advice.edits.cloud_pools import (
     CloudPool,
+    cloud_names_of_node,
     cluster_names,
     lookup_rows,
-    names_of,
     with_cloud_commands,
 )
 from kschedx.advice.edits.edit import Wording
@@ -24,9 +24,9 @@ from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.kubectl import checks
 from kschedx.advice.kubectl.checks import Check
 from kschedx.advice.kubectl.diffs import Diff, diff_of, field_diff, source_row
-from kschedx.advice.remedies.autoscaler.pools import has_pool_fix, pool_advice
+from kschedx.advice.remedies.autoscaler.pools import advice_for_unsuitable_pool, has_pool_fix
 from kschedx.advice.remedies.diagnosis_steps.common_steps import advise_waiting
-from kschedx.advice.remedies.diagnosis_steps.own_spec import edit_diff, toleration_diff
+from kschedx.advice.remedies.diagnosis_steps.own_spec import diff_of_edits, toleration_diff
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
@@ -55,11 +55,11 @@ from kschedx.model.ecosystem.clouds import (
     EKS,
     FARGATE_PROFILE,
     FIRST_GROUP_LOOKUPS,
-    GLOBAL_QUOTA,
+    GLOBAL_QUOTA_SUFFIX,
     NEW_POOL,
     cloud_command,
     cloud_of,
-    plain_names,
+    safe_names,
 )
 from kschedx.model.ecosystem.karpenter import FAMILY_LABELS, INSTANCE_TYPE, SIZE_LABELS, ZONE
 from kschedx.model.ecosystem.node_groups import CLUSTER_AUTOSCALER, KARPENTER
@@ -71,7 +71,7 @@ from kschedx.replay.autoscalers.scale_up import Obstacle
 _RESULT_NODE_IS_ADDED: Final = "the autoscaler can add a node for the pod"
 
 
-def machine_steps(evidence: Evidence) -> Iterator[ManualStep]:
+def larger_machine_steps(evidence: Evidence) -> Iterator[ManualStep]:
     """Yield the advice to enlarge the machine of a cluster on one computer, such as kind.
 
     It applies if the pod lacks nothing but cpu or memory.
@@ -108,21 +108,21 @@ def node_group_steps(evidence: Evidence, proposer: Proposer) -> Iterator[ManualS
         if not (has_tested_fix or isinstance(proposer.diagnosis, AutoscalerHeldBack)):
             action = OBSTACLE_STEPS[scale_up.obstacle]
             step = make_step(action, remedy=RemedyKind.RAISE_LIMIT, repairs_cause=True)
-            step = with_node_pool_remedy(step, scale_up, evidence)
-            yield for_quota(step, scale_up, evidence)
+            step = with_node_pool_diff(step, scale_up, evidence)
+            yield with_cloud_quota_advice(step, scale_up, evidence)
     elif creator := _awaited_group_creator(evidence, proposer):
         yield advise_waiting(f"Wait a few minutes, as {creator} may create a node group for it")
     elif scale_up.event is None:
         # A copy of any node will do, to ask whether new nodes suit the diagnosis at all.
         any_new_node = tuple(map(AddNode.of, islice(evidence.cluster.nodes.values(), 1)))
         if not has_tested_fix and scale_up.unsuitable_pool and proposer.allows(any_new_node):
-            step = make_step(pool_advice(scale_up), remedy=RemedyKind.NEW_POOL)
-            yield with_node_pool_remedy(step, scale_up, evidence)
+            step = make_step(advice_for_unsuitable_pool(scale_up), remedy=RemedyKind.NEW_POOL)
+            yield with_node_pool_diff(step, scale_up, evidence)
     elif scale_up.event.taint:
         # The autoscaler's event says that only taints keep the pod off its node groups.
         taint_key = scale_up.event.taint_key
-        taint = scale_up.event.taint if taint_key else f"the {scale_up.groups}'s taint"
-        note = f"removing the taint from the {scale_up.groups} instead opens it to all pods"
+        taint = scale_up.event.taint if taint_key else f"the {scale_up.group_noun}'s taint"
+        note = f"removing the taint from the {scale_up.group_noun} instead opens it to all pods"
         step = make_step(
             f"Add a toleration for {taint}, if the pod may use such nodes",
             (Row(Label.NOTE, note, is_detail=True),),
@@ -136,7 +136,7 @@ def node_group_steps(evidence: Evidence, proposer: Proposer) -> Iterator[ManualS
         note = "a group without nodes needs node-template tags that name its labels"
         may_lack_tags = scale_up.autoscaler == CLUSTER_AUTOSCALER and scale_up.event.names_selector
         yield make_step(
-            f"Give {scale_up.autoscaler} a {scale_up.groups} "
+            f"Give {scale_up.autoscaler} a {scale_up.group_noun} "
             f"that suits the pod's {scale_up.event.mismatch}",
             (Row(Label.NOTE, note),) if may_lack_tags else (),
             remedy=RemedyKind.NEW_POOL,
@@ -168,7 +168,7 @@ _ASK_WHO_SWITCHED_OFF: Final = Row(
 )
 
 
-def with_node_pool_remedy(
+def with_node_pool_diff(
     step: ManualStep, scale_up: ScaleUpReport, evidence: Evidence
 ) -> ManualStep:
     """Return the step with a diff that lets the pod's Karpenter NodePool add a node.
@@ -178,9 +178,9 @@ def with_node_pool_remedy(
     """
     forecast = scale_up.forecast
     snapshot = evidence.snapshot
-    # `nearest` is the replayed result of the NodePool that comes closest to adding a node. It is
-    # not used if an event of the autoscaler corrects or adds to the replay.
-    nearest = None if scale_up.event else forecast.nearest
+    # `likeliest_group` is the replayed result of the NodePool that comes closest to adding a node.
+    # It is not used if an event of the autoscaler corrects or adds to the replay.
+    nearest = None if scale_up.event else forecast.likeliest_group
     names = [nearest.name] if nearest else [pool.name for pool in forecast.own_pools if pool.suits]
     node_pool = snapshot.get(NodePool, names[0]) if len(names) == 1 else None
     if node_pool is None or scale_up.autoscaler != KARPENTER:
@@ -277,7 +277,9 @@ def _required_value(key: str, pod: Pod) -> str:
 # Commands for the cloud provider's CLI, such as the request for a higher quota.
 
 
-def for_quota(step: ManualStep, scale_up: ScaleUpReport, evidence: Evidence) -> ManualStep:
+def with_cloud_quota_advice(
+    step: ManualStep, scale_up: ScaleUpReport, evidence: Evidence
+) -> ManualStep:
     """Return the step as advice to raise the cloud quota that stops the autoscaler.
 
     The step is unchanged if the obstacle is not a quota. It gets commands if the cloud is known.
@@ -293,12 +295,12 @@ def for_quota(step: ManualStep, scale_up: ScaleUpReport, evidence: Evidence) -> 
         return replace(step, action=f"Raise the {quota} in your cloud account, or free some of it")
 
     # The values for the placeholders in the cloud's commands.
-    names = names_of(cloud, node, evidence.snapshot)
-    is_global = bool(cloud.global_quotas) and name.endswith(GLOBAL_QUOTA)
+    names = cloud_names_of_node(cloud, node, evidence.snapshot)
+    is_global = bool(cloud.global_quotas) and name.endswith(GLOBAL_QUOTA_SUFFIX)
     values = {**names, "dimensions": "" if is_global else f"region={names.get('region', 'REGION')}"}
     # Azure's error names the quota of a VM family as its API does, but not a quota for all VMs.
     if name.endswith("Family"):
-        values |= plain_names([("quota_name", name)])
+        values |= safe_names([("quota_name", name)])
     if needed_vcpus:
         values["new_limit"] = needed_vcpus
     command = cloud_command(cloud.more_quota, values)
@@ -319,8 +321,8 @@ def for_quota(step: ManualStep, scale_up: ScaleUpReport, evidence: Evidence) -> 
 
 def higher_maximum_step(nodes: AddNode, evidence: Evidence) -> ManualStep:
     """Return the step that raises a pool's maximum, so that Cluster Autoscaler adds these nodes."""
-    pool = evidence.target_pools.all_pools.by_node[nodes.like]
-    name = f"pool {pool.name}" if pool.is_labelled else f"the pool of {nodes.like}"
+    pool = evidence.target_pools.all_pools.by_node[nodes.copied_node]
+    name = f"pool {pool.name}" if pool.is_labelled else f"the pool of {nodes.copied_node}"
     count = format_count(nodes.count, "node")
     step = ManualStep(
         f"Raise the maximum size of {name} by {count}",
@@ -329,10 +331,10 @@ def higher_maximum_step(nodes: AddNode, evidence: Evidence) -> ManualStep:
         repairs_cause=True,
     )
     step = step.with_check(Check(status_command(evidence.cluster), "the pool's name and maxSize"))
-    return for_unknown_maximum(step, nodes.like, evidence)
+    return with_pool_maximum_command(step, nodes.copied_node, evidence)
 
 
-def for_unknown_maximum(step: ManualStep, like: str, evidence: Evidence) -> ManualStep:
+def with_pool_maximum_command(step: ManualStep, like: str, evidence: Evidence) -> ManualStep:
     """Return the step with the command that raises the maximum size of a node's pool.
 
     `like` is the node's name. The present maximum is unknown, so the command has a placeholder. The
@@ -341,7 +343,9 @@ def for_unknown_maximum(step: ManualStep, like: str, evidence: Evidence) -> Manu
     pool = CloudPool.of(like, evidence.cluster)
     if pool is None:
         return step
-    filled = pool.fill(step.instructions, (pool.kind.maximum,), {"maximum": "NEW_MAXIMUM"})
+    filled = pool.add_commands_to(
+        step.instructions, (pool.kind.maximum,), {"maximum": "NEW_MAXIMUM"}
+    )
     look_for = "NEW_MAXIMUM: more than the pool's maxSize"
     step = replace(step, notes=(*step.notes, *filled.hints), command=filled.command)
     return step.with_check(Check(status_command(evidence.cluster), look_for))
@@ -359,9 +363,9 @@ def with_new_pool(step: ManualStep, nodes: AddNode, evidence: Evidence) -> Manua
     if pool is None:
         look_for = "the present instance type, to choose a larger one"
         return step.with_check(checks.get("nodes", "-L", INSTANCE_TYPE, look_for=look_for))
-    filled = pool.fill(step.instructions)
+    filled = pool.add_command_to(step.instructions)
     selector_edits = tuple(pool.selector_edits())
-    diff = edit_diff(evidence, *selector_edits) if selector_edits else None
+    diff = diff_of_edits(evidence, *selector_edits) if selector_edits else None
     return replace(step, notes=(*step.notes, *filled.hints), command=filled.command, diff=diff)
 
 
@@ -382,7 +386,9 @@ def more_addresses_step(node: NodeView, evidence: Evidence) -> ManualStep:
     )
     if new_slots <= slots:
         return step.with_check(checks.node_pods(node.name, "pods that can go"))
-    return with_new_pool(step, replace(AddNode.of(node), room=((PODS, new_slots),)), evidence)
+    return with_new_pool(
+        step, replace(AddNode.of(node), larger_resources=((PODS, new_slots),)), evidence
+    )
 
 
 # Commands for an EKS cluster with Fargate: to create a Fargate profile, or the first node group.
@@ -397,9 +403,9 @@ def with_first_node_group(step: ManualStep, cluster: ClusterView) -> ManualStep:
     return with_cloud_commands(step, cloud, (EKS.create,), cluster, **values, most="NODES")
 
 
-def with_profile(step: ManualStep, namespace: str, cluster: ClusterView) -> ManualStep:
+def with_fargate_profile(step: ManualStep, namespace: str, cluster: ClusterView) -> ManualStep:
     """Return the step with commands in front that create a Fargate profile for the namespace."""
     note = Row(Label.NOTE, f"all new pods of namespace {namespace} then go to Fargate")
     step = replace(step, notes=(*step.notes, note))
-    names = plain_names([("namespace", namespace)])
+    names = safe_names([("namespace", namespace)])
     return with_cloud_commands(step, AWS, FARGATE_PROFILE, cluster, **names)

@@ -9,10 +9,11 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
-from kschedx.advice.edits.added_nodes import NEW_DOMAIN, AddNode, needs_zone
+from kschedx.advice.edits.added_nodes import NEW_DOMAIN_PREFIX, AddNode
 from kschedx.advice.edits.edit import Edit, Edits
 from kschedx.advice.edits.nodes import can_set_label
 from kschedx.advice.edits.placement import AddToleration, needs_devices
+from kschedx.advice.edits.required_labels import needs_zone
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
 from kschedx.model.api.node import Node, Taint
@@ -66,14 +67,14 @@ def node_like(like: NodeView, tolerations: Sequence[Toleration] | None = None) -
         untainted = bool(untolerated_taints(taints, tolerations))
     if untainted and any(_comes_with_machine(taint, node) for taint in taints):
         return None
-    return replace(AddNode.of(like, untainted=untainted), worker=is_control_plane(node))
+    return replace(AddNode.of(like, untainted=untainted), as_worker=is_control_plane(node))
 
 
 def is_in_dead_zone(edit: Edit, cluster: ClusterView) -> bool:
     """Return whether the edit adds nodes to a zone that is down, where none would join."""
     if not isinstance(edit, AddNode):
         return False
-    zone = dict(edit.labels).get(ZONE) or cluster.nodes[edit.like].labels.get(ZONE)
+    zone = dict(edit.labels).get(ZONE) or cluster.nodes[edit.copied_node].labels.get(ZONE)
     return zone in dead_zones(cluster.snapshot.all(Node))
 
 
@@ -85,7 +86,7 @@ def _comes_with_machine(taint: Taint, node: Node) -> bool:
     return taint.key in node.status.capacity or (purpose is not None and bool(purpose.proviso))
 
 
-def models(cluster: ClusterView) -> list[NodeView]:
+def copyable_nodes(cluster: ClusterView) -> list[NodeView]:
     """Return the nodes that a new node may be copied from.
 
     Nodes in a zone that is down are left out, and so is the control plane if there are workers.
@@ -109,9 +110,11 @@ def nodes_for_pod(attempt: Attempt, target_pools: TargetPools) -> Iterator[Edits
         return
     new_nodes = *node_copy_edits(attempt.pod, target_pools), *_node_in_new_domain(attempt, cluster)
     for edit in new_nodes:
-        if any(amount > _LARGEST_MACHINE.get(name, amount) for name, amount in edit.room):
+        if any(
+            amount > _LARGEST_MACHINE.get(name, amount) for name, amount in edit.larger_resources
+        ):
             continue
-        taints = edit.provider_taints(cluster.nodes[edit.like].node)
+        taints = edit.provider_taints(cluster.nodes[edit.copied_node].node)
         untolerated = untolerated_taints(taints, attempt.pod.pod.spec.tolerations)
         yield (edit, *map(AddToleration, untolerated))
 
@@ -145,9 +148,11 @@ def node_copy_edits(pod: PodView, target_pools: TargetPools) -> Iterator[AddNode
             labels = _labels_to_change(node, pod.pod, needed_labels, target_pools)
             if not _names_existing_pool(labels, cluster):
                 copies.append(replace(edit, labels=tuple(sorted(labels.items()))))
-    copies.sort(key=lambda edit: (rank_of(edit, target_pools), edit.cpu_milli, edit.memory_bytes))
+    copies.sort(
+        key=lambda edit: (new_node_sort_key(edit, target_pools), edit.cpu_milli, edit.memory_bytes)
+    )
 
-    large_enough = [edit for edit in copies if cluster.nodes[edit.like].max_copies_of(pod)]
+    large_enough = [edit for edit in copies if cluster.nodes[edit.copied_node].max_copies_of(pod)]
     preferred = (large_enough or copies)[:_MAX_SIZES]
     # The largest sizes are tried too, since the preferred ones may all be too small.
     largest = sorted(copies, key=lambda edit: (edit.cpu_milli, edit.memory_bytes))[-_MAX_SIZES:]
@@ -155,7 +160,9 @@ def node_copy_edits(pod: PodView, target_pools: TargetPools) -> Iterator[AddNode
     if chosen and zone_matters and ZONE not in needed_labels:
         # A rule such as a topology spread may call for a zone that no chosen node is in.
         other_zones = {zone for pool in target_pools.all_pools.items for zone in pool.zones}
-        other_zones.difference_update(cluster.nodes[edit.like].labels.get(ZONE) for edit in chosen)
+        other_zones.difference_update(
+            cluster.nodes[edit.copied_node].labels.get(ZONE) for edit in chosen
+        )
         chosen += map(chosen[0].for_zone, sorted(other_zones)[:_MAX_SIZES])
     for edit in chosen:
         if not is_in_dead_zone(edit, cluster):
@@ -191,14 +198,19 @@ def _standard_key(key: str, node: NodeView) -> str:
     return ZONE if repeats_zone else key
 
 
-def rank_of(edit: AddNode, target_pools: TargetPools) -> tuple[int, ...]:
+def new_node_sort_key(edit: AddNode, target_pools: TargetPools) -> tuple[int, ...]:
     """Return a sort key for new nodes that puts plain copies from the pod's own pools first."""
     if not target_pools.prefers_pool_names:  # The cluster is too small for pools to matter.
-        return edit.needs_new_pool, edit.differences
-    pool = target_pools.all_pools.by_node[edit.like]
-    like = target_pools.cluster.nodes[edit.like].node
+        return edit.needs_new_pool, edit.difference_count
+    pool = target_pools.all_pools.by_node[edit.copied_node]
+    like = target_pools.cluster.nodes[edit.copied_node].node
     is_unusual = machine_type(like) != pool.machine_type
-    return edit.needs_new_pool, edit.differences, target_pools.rank(edit.like), is_unusual
+    return (
+        edit.needs_new_pool,
+        edit.difference_count,
+        target_pools.rank(edit.copied_node),
+        is_unusual,
+    )
 
 
 def _distinct_models(pod: PodView, target_pools: TargetPools, *, by_zone: bool) -> list[NodeView]:
@@ -207,7 +219,7 @@ def _distinct_models(pod: PodView, target_pools: TargetPools, *, by_zone: bool) 
     Labels that identify one node are ignored, and so are zone labels unless `by_zone` is set.
     """
     cluster = target_pools.cluster
-    nodes = models(cluster)
+    nodes = copyable_nodes(cluster)
     # Pools that the pod is not meant for are copied only if there are no others.
     nodes = [node for node in nodes if node.name not in target_pools.closed_nodes] or nodes
     devices = _devices_by_node(cluster) if needs_devices(pod) else {}
@@ -291,17 +303,19 @@ def _node_in_new_domain(attempt: Attempt, cluster: ClusterView) -> Iterator[AddN
 
     That helps if the pod's topology spread has fewer domains than its minDomains.
     """
-    skews = attempt.grouped.examples(SkewTooLarge)
+    skews = attempt.grouped.example_causes(SkewTooLarge)
     if all(cause.domains >= cause.min_domains for cause in skews):
         return
-    for node in models(cluster):
+    for node in copyable_nodes(cluster):
         for cause in attempt.grouped.causes.get(node.name, ()):
             if not isinstance(cause, SkewTooLarge) or cause.domains >= cause.min_domains:
                 continue
             edit = node_like(node, attempt.pod.pod.spec.tolerations)
             # With a key such as the hostname, any plain copy is a new domain already.
             if edit is not None and not cause.topology_key.endswith(PER_NODE_SUFFIXES):
-                edit = replace(edit, labels=((cause.topology_key, NEW_DOMAIN + cause.domain),))
+                edit = replace(
+                    edit, labels=((cause.topology_key, NEW_DOMAIN_PREFIX + cause.domain),)
+                )
                 yield edit.with_capacity_for(attempt.pod.spec_requests, cluster)
                 return
 
@@ -309,7 +323,7 @@ def _node_in_new_domain(attempt: Attempt, cluster: ClusterView) -> Iterator[AddN
 def new_nodes_by_size(cluster: ClusterView) -> list[AddNode]:
     """Return edits that add one node of each existing size, the smallest first."""
     by_size: dict[tuple[int, int], AddNode] = {}
-    for node in models(cluster):
+    for node in copyable_nodes(cluster):
         # A copy without taints is preferred, but a taint that comes with the machine has to stay.
         if edit := node_like(node, tolerations=()) or node_like(node):
             by_size.setdefault((edit.cpu_milli, edit.memory_bytes), edit)

@@ -10,16 +10,21 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import partial
 from typing import Final
 
-from kschedx.advice.edits.added_nodes import AddNode, needs_zone
+from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.edit import Edit, Edits
 from kschedx.advice.edits.moves import MovePod
 from kschedx.advice.edits.nodes import Uncordon
-from kschedx.advice.remedies.autoscaler.node_groups import higher_maxima
-from kschedx.advice.remedies.autoscaler.pools import is_up_to, node_pool_fixes, with_later_edits
+from kschedx.advice.edits.required_labels import needs_zone
+from kschedx.advice.remedies.autoscaler.node_groups import raise_group_maxima
+from kschedx.advice.remedies.autoscaler.pools import (
+    adds_autoscaled_node,
+    karpenter_pool_fixes,
+    merge_node_pool_edits,
+)
 from kschedx.advice.remedies.moves.search import MAX_HARMLESS_MOVES, MoveSearch
 from kschedx.advice.remedies.new_nodes.models import node_copy_edits, node_like
-from kschedx.advice.remedies.node_search.edit_sets import only_cordoned
-from kschedx.advice.trials.amounts import least
+from kschedx.advice.remedies.node_search.edit_sets import is_only_cordoned
+from kschedx.advice.trials.amounts import minimize_amounts
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.rejections.funnel import FunnelStage
@@ -37,27 +42,27 @@ _MAX_ROUNDS: Final = 16
 """How often the search adds room. Each round may double the number of one kind of node."""
 
 
-class Ending(Record):
+class SimulationEnding(Record):
     """The result of simulating the change with some edits."""
 
     is_solved: bool
-    pending: Callable[[], Evidence | None]
+    explain_pending_pod: Callable[[], Evidence | None]
     """Returns the evidence on why a pod stays Pending, or None if no pod does."""
     competitor: Pod | None = None
     """A pod that has taken the Pending pod's room. It gets a new node if the Pending pod cannot."""
 
 
-class MoreRoom(Record, dict=True):
+class RoomSearch(Record, dict=True):
     """The search for the room that a rollout or a drain needs."""
 
     cluster: ClusterView
     """The cluster before the simulation."""
     scheduler: Scheduler
-    simulate: Callable[[Edits], Ending]
+    simulate: Callable[[Edits], SimulationEnding]
     """Simulates the change with these edits. It must cache its runs, as the search repeats them."""
     max_nodes: int
     """A number of nodes beyond which more cannot help, such as one for each pod."""
-    models: Sequence[str] = ()
+    nodes_to_copy: Sequence[str] = ()
     """The names of the nodes to copy by preference, such as those that the pods have left."""
     stay_cordoned: Collection[str] = ()
     """The nodes that the change closes or removes. None of them is uncordoned."""
@@ -72,7 +77,7 @@ class MoreRoom(Record, dict=True):
             ending = self.simulate(edits)
             if ending.is_solved:
                 # The doubling may have added too many nodes.
-                edits = least(edits, lambda fewer: self.simulate(fewer).is_solved)
+                edits = minimize_amounts(edits, lambda fewer: self.simulate(fewer).is_solved)
                 return tuple(self._tie_to_zone_if_needed(edit, edits) for edit in edits)
             edits = self._add_room(edits, ending)
             if not edits:
@@ -87,13 +92,13 @@ class MoreRoom(Record, dict=True):
         if not isinstance(edit, AddNode) or edit.in_zone:
             return edit
         cluster = self.cluster
-        model_nodes = (cluster.nodes[name] for name in self.models if name in cluster.nodes)
+        model_nodes = (cluster.nodes[name] for name in self.nodes_to_copy if name in cluster.nodes)
         pods = (view.pod for node in model_nodes for view in node.pods)
         zonal_pod = next((pod for pod in pods if needs_zone(pod, cluster)), None)
         if zonal_pod is None:
             return edit
-        pool_zones = set(TargetPools(zonal_pod, cluster).all_pools.by_node[edit.like].zones)
-        own_zone = cluster.nodes[edit.like].labels.get(ZONE)
+        pool_zones = set(TargetPools(zonal_pod, cluster).all_pools.by_node[edit.copied_node].zones)
+        own_zone = cluster.nodes[edit.copied_node].labels.get(ZONE)
         for zone in sorted(pool_zones - {own_zone, *self.lost_zones}):
             if not self.simulate(_swap_edit(edits, edit, edit.for_zone(zone))).is_solved:
                 return replace(edit, in_zone=True)
@@ -111,13 +116,13 @@ class MoreRoom(Record, dict=True):
             search = self._searches[moves]
             if search is None:
                 return ()
-            plan = search.best() if at_any_price else search.harmless
+            plan = search.best_plan() if at_any_price else search.harmless_plan
             if not plan.moves:
                 return ()
             # The plan was found in the state in which the change ends. The user moves the pods
             # before the change, so all moves are replayed in the cluster as it is now.
             search_before_change = MoveSearch(search.waiting, self.cluster, self.scheduler)
-            moves = search_before_change.in_order([move.pod for move in (*moves, *plan.moves)])
+            moves = search_before_change.replay_moves([move.pod for move in (*moves, *plan.moves)])
             if not moves:
                 return ()
         return moves
@@ -127,13 +132,15 @@ class MoreRoom(Record, dict=True):
         """The results of `_search_after`, by the moves so far."""
         return {}
 
-    def _search_after(self, moves: Sequence[MovePod], ending: Ending) -> MoveSearch | None:
+    def _search_after(
+        self, moves: Sequence[MovePod], ending: SimulationEnding
+    ) -> MoveSearch | None:
         """Return a search for further moves, for the pod that is still Pending after `moves`.
 
         Return None if no pod is Pending, or if no more moves are allowed.
         """
         moves_left = MAX_HARMLESS_MOVES - len(moves)
-        if not moves_left or (evidence := ending.pending()) is None:
+        if not moves_left or (evidence := ending.explain_pending_pod()) is None:
             return None
         may_move = partial(self._can_move_beforehand, [move.pod for move in moves])
         pods = [evidence.attempt.pod]
@@ -150,9 +157,9 @@ class MoreRoom(Record, dict=True):
         node = original.spec.node_name
         return view.key not in moved_keys and node not in ("", *self.stay_cordoned)
 
-    def _add_room(self, edits: Edits, ending: Ending) -> Edits:
+    def _add_room(self, edits: Edits, ending: SimulationEnding) -> Edits:
         """Return the edits with more room for the pod that stays Pending; () if nothing helps."""
-        if (evidence := ending.pending()) is None:
+        if (evidence := ending.explain_pending_pod()) is None:
             return ()
         if node := self._node_to_uncordon(evidence):
             return *edits, Uncordon(node)
@@ -168,20 +175,24 @@ class MoreRoom(Record, dict=True):
         """Return the edits plus those that let the autoscaler add the pod's node; () if none do."""
         if self.autoscaling is None:
             return ()
-        autoscaler = self.autoscaling.of(evidence.cluster)
-        if karpenter_fixes := node_pool_fixes(evidence.pod, evidence.cluster, autoscaler).items:
-            return with_later_edits(edits, karpenter_fixes[0].edits)
+        autoscaler = self.autoscaling.model_for(evidence.cluster)
+        if karpenter_fixes := karpenter_pool_fixes(
+            evidence.pod, evidence.cluster, autoscaler
+        ).items:
+            return merge_node_pool_edits(edits, karpenter_fixes[0].edits)
         answer = autoscaler.answer(evidence.pod)
         full_groups = answer.suitable_groups if answer.obstacle is Obstacle.LIMIT else ()
-        new_maxima = dict.fromkeys(higher_maxima(full_groups, self.max_nodes, self.cluster))
+        new_maxima = dict.fromkeys(raise_group_maxima(full_groups, self.max_nodes, self.cluster))
         return (*edits, *new_maxima) if new_maxima else ()
 
     def _can_be_added(self, edit: AddNode) -> bool:
         """Return False for nodes in a failed zone, and for nodes that only the autoscaler adds."""
-        if self.cluster.nodes[edit.like].labels.get(ZONE) in self.lost_zones:
+        if self.cluster.nodes[edit.copied_node].labels.get(ZONE) in self.lost_zones:
             return False
         scaling = self.autoscaling
-        return scaling is None or not is_up_to(scaling.of(self.cluster), edit, self.cluster)
+        return scaling is None or not adds_autoscaled_node(
+            scaling.model_for(self.cluster), edit, self.cluster
+        )
 
     def _with_node_for(self, pod: PodView, cluster: ClusterView, edits: Edits) -> Edits:
         """Return the edits with more nodes of a kind that takes the pod; () if no kind does.
@@ -202,7 +213,7 @@ class MoreRoom(Record, dict=True):
             if all(edit.name != other.name for other in added):
                 # The nodes must be there before the change, when no pod is Pending yet. So an
                 # autoscaler adds them only for a higher minimum, not for a higher maximum.
-                return *edits, replace(edit, in_zone=in_zone, by_minimum=True)
+                return *edits, replace(edit, in_zone=in_zone, needs_higher_minimum=True)
         return ()
 
     def _node_to_uncordon(self, evidence: Evidence) -> str:
@@ -214,15 +225,15 @@ class MoreRoom(Record, dict=True):
         traces = evidence.attempt.traces
         names = (name for name in self.cluster.cordoned if name in traces and name not in closed)
         # The stage STATE has the nodes that are cordoned, unhealthy, starting or about to go.
-        if not all(group.stage is FunnelStage.STATE for group in evidence.left):
+        if not all(group.stage is FunnelStage.STATE for group in evidence.remaining_groups):
             return ""
-        return next((name for name in names if only_cordoned(traces[name])), "")
+        return next((name for name in names if is_only_cordoned(traces[name])), "")
 
     def _new_node_choices(self, pod: PodView) -> Iterator[AddNode]:
-        """Yield the kinds of nodes that could be added for the pod, copies of `models` first."""
+        """Yield the kinds of nodes to add for the pod, copies of `nodes_to_copy` first."""
         target_pools = TargetPools(pod.pod, self.cluster)
         tolerations = pod.pod.spec.tolerations
-        for name in dict.fromkeys(self.models):
+        for name in dict.fromkeys(self.nodes_to_copy):
             if name not in target_pools.open_nodes:
                 continue
             if edit := node_like(self.cluster.nodes[name], tolerations):

@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING, Final
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.edit import Edits
-from kschedx.advice.remedies.new_nodes.manual import machine_steps
+from kschedx.advice.remedies.new_nodes.manual import larger_machine_steps
 from kschedx.advice.remedies.new_nodes.models import nodes_for_pod
-from kschedx.advice.remedies.remedy import LACKS_PODS, Remedy
+from kschedx.advice.remedies.remedy import RISKS_OF_MISSING_PODS, Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.culprit import blamed_pods
 from kschedx.advice.trials.facts import ProblemFacts
@@ -42,25 +42,27 @@ def _propose_nodes(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
 def _propose_larger_machine(incident: Incident) -> Iterator[Proposal]:
     """Yield the advice to enlarge the machine, if the whole cluster runs on one computer."""
     if evidence := incident.evidence:
-        yield from map(Candidate.of_manual_step, machine_steps(evidence))
+        yield from map(Candidate.of_manual_step, larger_machine_steps(evidence))
 
 
-def before_change(goal: Goal) -> Iterator[Trial]:
+def propose_nodes_before_change(goal: Goal) -> Iterator[Trial]:
     """Yield a trial that adds nodes before the user's change, so that no pod stays Pending.
 
     The nodes are for all workloads that lose pods or, if that fails, only for the goal's workload.
     If a stuck rollout still has no fix after that, moves of other pods are tried at any price.
     """
-    from kschedx.advice.remedies.new_nodes.room_for_change import room_for  # it is slow to import
+    from kschedx.advice.remedies.new_nodes.room_for_change import (
+        room_search_for,  # it is slow to import
+    )
 
-    search = room_for(goal)
+    search = room_search_for(goal)
     if search is None:
         return
     # For a DaemonSet, a new node would only mean one more pod.
     new_nodes_can_help = not workload_kind(goal.owner.kind).one_per_node
-    if new_nodes_can_help and would_be_shown(RemedyKind.GROW_POOL, goal.working):
+    if new_nodes_can_help and would_be_shown(RemedyKind.GROW_POOL, goal.working_fixes):
         edits = search.find()
-        if not edits and (narrower_search := room_for(goal, for_others_too=False)):
+        if not edits and (narrower_search := room_search_for(goal, for_others_too=False)):
             edits = narrower_search.find()
         if goal.run.world.lost_zones:
             # The fix has to name the zone, so that the nodes are not added in the one that fails.
@@ -69,7 +71,7 @@ def before_change(goal: Goal) -> Iterator[Trial]:
             )
         yield Trial(edits, is_exact=True)
     # The caller has tested the trial above by now, and has put it in `goal.working` if it works.
-    if not goal.working and goal.rollout is not None:
+    if not goal.working_fixes and goal.rollout is not None:
         yield Trial(search.find_moves(at_any_price=True), is_exact=True)
 
 
@@ -81,7 +83,7 @@ def buys_machine_for_surge(candidate: Candidate, problem: ProblemFacts) -> bool:
     evidence = problem.evidence
     if not (evidence and problem.waits_for_old_pods and AddNode.code in candidate.codes):
         return False
-    rejections = evidence.left
+    rejections = evidence.remaining_groups
     has_strategy_fix = any(
         other.complete and other.remedy_kind is RemedyKind.STRATEGY for other in problem.others
     )
@@ -95,5 +97,5 @@ def buys_machine_for_surge(candidate: Candidate, problem: ProblemFacts) -> bool:
 REMEDY: Final = Remedy(
     propose=_propose_larger_machine,
     for_unschedulable_pod=_propose_nodes,
-    against_risk=dict.fromkeys(LACKS_PODS, before_change),
+    against_risk=dict.fromkeys(RISKS_OF_MISSING_PODS, propose_nodes_before_change),
 )

@@ -1,6 +1,6 @@
 """Sets up the search for the new nodes, or moves of pods, that the user's change needs.
 
-A `Goal` is one risk of the change that a fix should remove, such as a stuck rollout. `MoreRoom`
+A `Goal` is one risk of the change that a fix should remove, such as a stuck rollout. `RoomSearch`
 searches by simulating the change again and again, and this module connects the two. It also records
 why pods stay Pending on the way, so that the answer can say what would stop the rollout next.
 """
@@ -10,8 +10,8 @@ from functools import partial
 from typing import Final
 
 from kschedx.advice.edits.edit import Edits
-from kschedx.advice.remedies.new_nodes.more_room import Ending, MoreRoom
-from kschedx.advice.trials.goal import Goal, Tried
+from kschedx.advice.remedies.new_nodes.more_room import RoomSearch, SimulationEnding
+from kschedx.advice.trials.goal import Goal, SimulatedTrial
 from kschedx.advice.trials.risk_of_change import changed_nodes
 from kschedx.advice.trials.search import Trial
 from kschedx.changes.scenarios.pending_pod import pending_summary
@@ -19,21 +19,21 @@ from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.ownership import Owner, workload_kind
 from kschedx.replay.simulate.effect import harmed_effects
-from kschedx.replay.simulate.pod_limit import has_endless_queue
+from kschedx.replay.simulate.pod_limit import has_huge_pending_workload
 
 _MAX_NEW_NODES: Final = 200
 
 
-def room_for(goal: Goal, *, for_others_too: bool = True) -> MoreRoom | None:
+def room_search_for(goal: Goal, *, for_others_too: bool = True) -> RoomSearch | None:
     """Return the search for the room that removes the goal's risk; None if it does not apply.
 
     With `for_others_too`, the other workloads that the change leaves short must get room as well.
     """
     # A stuck drain has a search of its own. An endless queue of pods would fill any new node.
-    if goal.drain is not None or has_endless_queue(goal.run.world):
+    if goal.drain is not None or has_huge_pending_workload(goal.run.world):
         return None
     # Such a rollout is stuck only because pods that fail now are assumed never to recover.
-    if goal.rollout is not None and goal.rollout.worst.doubted_pods:
+    if goal.rollout is not None and goal.rollout.worst.pods_assumed_not_to_recover:
         return None
     owners = [goal.owner]
     if goal.rollout is None and for_others_too:
@@ -43,13 +43,13 @@ def room_for(goal: Goal, *, for_others_too: bool = True) -> MoreRoom | None:
     return _build_search(goal, owners)
 
 
-def _build_search(goal: Goal, owners: Sequence[Owner]) -> MoreRoom:
+def _build_search(goal: Goal, owners: Sequence[Owner]) -> RoomSearch:
     """Return the search for room for these workloads, the first of which is the goal's."""
     world = goal.run.world
     control_plane = goal.run.scenario.control_plane
     other_owners = owners[1:]
 
-    def simulate(edits: Edits) -> Ending:
+    def simulate(edits: Edits) -> SimulationEnding:
         tried = goal.simulate(Trial(edits))
         stuck_rollout = tried.first_failing.rollout
         # The thieves are the pods that took the room which the rollout's old pods had freed.
@@ -57,7 +57,7 @@ def _build_search(goal: Goal, owners: Sequence[Owner]) -> MoreRoom:
         is_solved = tried.reaches_goal and not tried.pending_pods(other_owners)
         live_thieves = (tried.run.world.store.pods.get(thief.pod) for thief in thieves)
         competitor = next((live.pod for live in live_thieves if live), None)
-        return Ending(is_solved, partial(_explain_pending_pod, tried, owners), competitor)
+        return SimulationEnding(is_solved, partial(_explain_pending_pod, tried, owners), competitor)
 
     # The nodes that pods have left in the change are copied by preference, the latest first.
     vacated_nodes = [
@@ -66,11 +66,11 @@ def _build_search(goal: Goal, owners: Sequence[Owner]) -> MoreRoom:
         if event.code in ("stopped", "gone", "node-failed") and event.node in goal.cluster.nodes
     ]
     # A generous count of the pods that can need a node. More nodes than that cannot help.
-    workloads = [member.item() for member in (goal, *goal.alike)]
+    workloads = [member.workload_after() for member in (goal, *goal.same_cause_goals)]
     replicas = sum(workload.replicas if workload else 1 for workload in workloads)
     pod_count = len(world.cluster.waiting) + len(goal.cluster.waiting) + 2 * replicas
     scheduler = control_plane.scheduler_for(goal.pod())
-    return MoreRoom(
+    return RoomSearch(
         goal.cluster,
         scheduler,
         simulate,
@@ -82,7 +82,7 @@ def _build_search(goal: Goal, owners: Sequence[Owner]) -> MoreRoom:
     )
 
 
-def _explain_pending_pod(tried: Tried, owners: Sequence[Owner]) -> Evidence | None:
+def _explain_pending_pod(tried: SimulatedTrial, owners: Sequence[Owner]) -> Evidence | None:
     """Return the evidence on the pod that needs a node next; None if no pod does.
 
     For a rollout, also record it in `goal.obstacles` if its kind of cause is a new one.
@@ -92,7 +92,7 @@ def _explain_pending_pod(tried: Tried, owners: Sequence[Owner]) -> Evidence | No
     if evidence is not None and tried.rollout is not None:
         # A stage is a category of causes, such as taints or capacity. Later on, a mix of stages
         # comes from the nodes that the search has added, and is no new obstacle.
-        stages = frozenset(group.stage for group in evidence.left)
+        stages = frozenset(group.stage for group in evidence.remaining_groups)
         if len(stages) == 1 or not goal.obstacles:
             goal.obstacles.setdefault(stages, evidence)
     return evidence

@@ -23,7 +23,7 @@ from kschedx.advice.edits.placement import AddToleration
 from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.edits.resources import LowerAmount
 from kschedx.advice.edits.workloads import ReduceReplicas
-from kschedx.advice.remedies.new_nodes.models import rank_of
+from kschedx.advice.remedies.new_nodes.models import new_node_sort_key
 from kschedx.advice.remedies.node_search.usable_nodes import UsableNodes
 from kschedx.advice.remedies.remedy import RejectionProposer
 from kschedx.advice.remedies.table import remedies
@@ -73,7 +73,7 @@ def is_fixable(attempt: Attempt) -> bool:
     )
 
 
-def candidates(
+def edit_sets_to_try(
     attempt: Attempt, target_pools: TargetPools, usable: UsableNodes, closed: Set[str]
 ) -> list[Edits]:
     """Return the sets of edits to try for a pod, ordered by their kind of fix and then by cost.
@@ -86,7 +86,9 @@ def candidates(
         sets.update(remedy.for_unschedulable_pod(attempt, cluster))
 
     def sort_key(edits: Edits) -> tuple[object, ...]:
-        pool_ranks = [rank_of(edit, target_pools) for edit in edits if isinstance(edit, AddNode)]
+        pool_ranks = [
+            new_node_sort_key(edit, target_pools) for edit in edits if isinstance(edit, AddNode)
+        ]
         cost, edit_count, *tie_breakers, message = _cost_key(edits)
         labelled_nodes = (edit.node for edit in edits if isinstance(edit, LabelNode))
         labels_control_plane = any(
@@ -112,10 +114,10 @@ def _cost_key(edits: Edits) -> tuple[object, ...]:
         sum(len(edit.pods) for edit in edits if isinstance(edit, DeletePods)),
         round(sum(1 - edit.after / edit.before for edit in cuts), 6),
         # A new node that is more like an existing one, and then a lower priority.
-        sum(edit.differences for edit in edits if isinstance(edit, AddNode)),
+        sum(edit.difference_count for edit in edits if isinstance(edit, AddNode)),
         sum(edit.priority for edit in edits if isinstance(edit, RaisePriority)),
         # Fewer removed placement rules, and then fewer changes to the pod.
-        sum(edit.gives_up for edit in edits),
+        sum(edit.removes_placement_rule for edit in edits),
         sum(isinstance(edit, PodEdit) for edit in edits),
         # A toleration for nodes that are open to all, such as spot, before one for reserved nodes.
         sum(map(_enters_reserved_node, edits)),
@@ -136,7 +138,7 @@ def _enters_reserved_node(edit: Edit) -> bool:
     return purpose is None or not purpose.proviso
 
 
-def edits_for(cause: Cause, pod_and_node: PodAndRejectingNode) -> Iterator[Edit]:
+def edits_against_cause(cause: Cause, pod_and_node: PodAndRejectingNode) -> Iterator[Edit]:
     """Yield the single edits of all remedies that could remove one cause of a node's rejection."""
     node = pod_and_node.node.node
     if is_serverless(node):  # No edit makes such a node take an ordinary pod.
@@ -163,7 +165,7 @@ def _sets_for_closest_nodes(
     attempt: Attempt, cluster: ClusterView, skipped_nodes: Set[str]
 ) -> Iterator[Edits]:
     """Yield the cheapest sets for each node that nearly fits, with one edit for each cause."""
-    for edits_by_cause in choices_per_node(attempt, cluster, edits_for, skipped_nodes):
+    for edits_by_cause in choices_per_node(attempt, cluster, edits_against_cause, skipped_nodes):
         combinations = map(_merge_edits, product(*edits_by_cause))
         yield from sorted(combinations, key=_cost_key)[:MAX_SETS_PER_NODE]
 
@@ -183,7 +185,7 @@ def _merge_edits(chosen: Edits) -> Edits:
     return tuple(dict.fromkeys(merged))
 
 
-def only_cordoned(trace: NodeTrace) -> bool:
+def is_only_cordoned(trace: NodeTrace) -> bool:
     """Return whether the node rejects the pod for nothing but its cordon."""
     # A cordon shows twice: as spec.unschedulable, and as the taint that mirrors that field.
     causes = checked_causes(trace)

@@ -40,7 +40,7 @@ def edits_of_diagnosis(investigation: Investigation) -> tuple[Edits, ...]:
     return tuple(edits for edits in proposed if not isinstance(edits[0], UndoRollout))
 
 
-def is_searched(incident: Incident) -> bool:
+def can_search_edits(incident: Incident) -> bool:
     """Return whether the pod has no node, and edits can be tested by scheduling it again."""
     investigation = incident.investigation
     if investigation is None or investigation.evidence.placement is not None:
@@ -51,7 +51,7 @@ def is_searched(incident: Incident) -> bool:
     return bool(edits_of_diagnosis(investigation)) or is_fixable(investigation.evidence.attempt)
 
 
-def is_noise(incident: Incident) -> bool:
+def is_fix_needless(incident: Incident) -> bool:
     """Return whether nobody would read a fix, because the pod is about to get a node anyway."""
     gets_new_node = incident.evidence is not None and incident.evidence.gets_new_node
     return incident.waiting_is_enough and (gets_new_node or not incident.wants_details)
@@ -75,7 +75,7 @@ def hints_for(incident: Incident, investigation: Investigation) -> Hints:
     return Hints(
         edits_of_diagnosis(investigation),
         allows,
-        never_met=evidence.oversized_resources,
+        oversized_resources=evidence.oversized_resources,
         cannot_grow=cloud_fails and not pool_fixes(evidence),
         has_other_fix=has_repair or has_pool_fix(evidence),
         is_solved=has_simulated_fix,
@@ -87,10 +87,10 @@ def hints_for(incident: Incident, investigation: Investigation) -> Hints:
 
 def _propose(incident: Incident) -> Iterator[Proposal]:
     investigation = incident.investigation
-    if investigation is None or is_noise(incident):
+    if investigation is None or is_fix_needless(incident):
         return
     evidence = investigation.evidence
-    if is_searched(incident):
+    if can_search_edits(incident):
         hints = hints_for(incident, investigation)
         cluster = incident.cluster_with_all_pods
         yield from solve_pod(evidence.attempt, cluster, incident.scheduler, hints, incident.review)

@@ -28,37 +28,37 @@ from kschedx.advice.harm import forbidden_reason, is_deep_cut
 from kschedx.advice.remedies.new_nodes.counts import find_competitors, plan_nodes
 from kschedx.advice.remedies.new_nodes.models import node_copy_edits
 from kschedx.advice.remedies.node_search.edit_sets import (
-    candidates,
+    edit_sets_to_try,
     is_fixable,
-    only_cordoned,
+    is_only_cordoned,
 )
 from kschedx.advice.remedies.node_search.usable_nodes import UsableNodes
-from kschedx.advice.remedies.raise_priority import has_no_claim_to_priority
+from kschedx.advice.remedies.raise_priority import raises_priority_without_reason
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.fix_rule import DEEP_CUT, DESTROYS, LEFT_TO_MOVES, TOO_COSTLY, FixRule
-from kschedx.advice.trials.outcomes import Outcomes
+from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.review import Review
 from kschedx.advice.trials.search import SearchLimits, Solver, Trial, search
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import join_names
-from kschedx.base.work import less_extra_work, limit_of_its_own
+from kschedx.base.work import less_extra_work, separate_work_limit
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.deletions import claims_left_behind
+from kschedx.diagnosis.explain.forecasts.deletions import claims_to_give_up
 from kschedx.diagnosis.explain.forecasts.if_pods_leave import ByHand
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.attachments import unattachable_nodes
 from kschedx.model.cluster.ownership import template_owner
 from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.restart_groups import stopped_with
+from kschedx.model.cluster.restart_groups import pods_stopped_with
 from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes.cause import NOT_CHECKED, FilterResult
 from kschedx.replay.engine.causes.claims import VolumeOutOfReach
 from kschedx.replay.engine.scheduler import Ability, Scheduler
-from kschedx.replay.simulate.chance import MAX_NODES
-from kschedx.replay.simulate.experiment import Wanted
+from kschedx.replay.simulate.chance import MAX_NODES_FOR_SAMPLING
+from kschedx.replay.simulate.experiment import WantedOutcome
 from kschedx.replay.simulate.placing import count_placed, quick_attempt
 
 _MAX_COMPLETIONS: Final = 6
@@ -82,11 +82,11 @@ _OPENS_NODE: Final = (
 class Hints(Record):
     """The caller's suggestions and checks that guide the search for a pod's fixes."""
 
-    first: tuple[Edits, ...] = ()
+    diagnosis_edits: tuple[Edits, ...] = ()
     """The sets of edits that target the diagnosed cause. They are tried and listed first."""
     allows: Callable[[Edits], bool] = lambda _: True
     """The function that says whether the caller can use a set of edits."""
-    never_met: frozenset[str] = frozenset()
+    oversized_resources: frozenset[str] = frozenset()
     """The resources of which the pod requests more than any node that it may use could give."""
     cannot_grow: bool = False
     """Whether the pod's pools get no new node, for a reason that no known change mends."""
@@ -94,11 +94,11 @@ class Hints(Record):
     """Whether the caller has a fix already, such as a higher maximum of a pool."""
     is_solved: bool = False
     """Whether the card has a simulated fix for the whole problem already."""
-    anywhere: bool = False
+    may_use_any_pool: bool = False
     """Whether a fix may put the pod into pools that it is not meant for."""
     with_details: bool = True
     """Whether the answer also has the fixes that get no place on the card."""
-    outcomes: Outcomes | None = None
+    outcomes: OutcomeSimulator | None = None
     """The simulator that tests each fix for the whole workload; None if the caller does that."""
 
 
@@ -129,15 +129,15 @@ def solve_pod_further(
     known: Sequence[Candidate],
 ) -> list[Candidate]:
     """Return fixes beyond the `known` ones, also in pools that the pod is not meant for."""
-    hints = replace(hints, anywhere=True)
+    hints = replace(hints, may_use_any_pool=True)
     solver = _PodSolver(evidence.attempt, evidence.cluster, scheduler, hints, review)
     limits = SearchLimits(max_fixes=_MAX_FIXES_IF_THOROUGH, max_per_kind=2)
     # On the command's shared work limit, this search would change the fixes of the next pod.
-    with limit_of_its_own():
+    with separate_work_limit():
         return list(map(solver.with_all_harm, search(solver, limits, review, known)))
 
 
-def deletion_among(fixes: Fixes, attempt: Attempt, cluster: ClusterView) -> ByHand | None:
+def find_manual_deletion(fixes: Fixes, attempt: Attempt, cluster: ClusterView) -> ByHand | None:
     """Return the pods of the first fix that only deletes pods of lower priority, or None."""
     priority = attempt.pod.priority
     for fix in (*fixes.items, *fixes.avoid):
@@ -199,7 +199,11 @@ class _PodSolver(Solver[Trial]):
     def trials(self) -> Iterator[Trial]:
         attempt = self.attempt
         general = self._edit_sets(attempt, self.cluster, self.usable) if is_fixable(attempt) else ()
-        first = (edits for edits in self.hints.first if are_supported(edits, self.cluster.snapshot))
+        first = (
+            edits
+            for edits in self.hints.diagnosis_edits
+            if are_supported(edits, self.cluster.snapshot)
+        )
         ordered = list(dict.fromkeys([*first, *general]))
         # A higher priority that only --details would show goes last, so that it is skipped once the
         # card has a fix. But its victims decide whether the card warns against a harmful deletion.
@@ -212,7 +216,7 @@ class _PodSolver(Solver[Trial]):
         return deletes and bool(forbidden_reason(edits, self.pod, self.cluster))
 
     def _is_priority_for_details(self, edits: Edits) -> bool:
-        return has_no_claim_to_priority(Candidate(edits), self.review.problem)
+        return raises_priority_without_reason(Candidate(edits), self.review.problem)
 
     def _edit_sets(
         self, attempt: Attempt, cluster: ClusterView, usable: UsableNodes
@@ -220,7 +224,7 @@ class _PodSolver(Solver[Trial]):
         """Return the sets of edits against the causes in `attempt`, the most preferred first."""
         target_pools = TargetPools(attempt.pod.pod, cluster)
         # The closed nodes are those of the pools that the pod is not meant for.
-        closed = frozenset() if self.hints.anywhere else target_pools.closed_nodes
+        closed = frozenset() if self.hints.may_use_any_pool else target_pools.closed_nodes
         causes_by_node = attempt.grouped.causes
         causes_in_own_pools = (
             causes for name, causes in causes_by_node.items() if name not in closed
@@ -229,10 +233,10 @@ class _PodSolver(Solver[Trial]):
             any(isinstance(cause, VolumeOutOfReach) for cause in causes)
             for causes in causes_in_own_pools
         )
-        if self.hints.never_met or self.hints.cannot_grow or is_cut_off_from_volume:
+        if self.hints.oversized_resources or self.hints.cannot_grow or is_cut_off_from_volume:
             # The pod's own pools will not do, so it may use any nodes whose taints it tolerates.
             closed -= target_pools.access.tolerated
-        edit_sets = candidates(attempt, target_pools, usable, closed)
+        edit_sets = edit_sets_to_try(attempt, target_pools, usable, closed)
         return [edits for edits in edit_sets if are_supported(edits, cluster.snapshot)]
 
     def kind_of(self, edits: Edits) -> RemedyKind:
@@ -241,7 +245,9 @@ class _PodSolver(Solver[Trial]):
     def replay(self, trial: Trial) -> Candidate | None:
         # Once the user has a fix, further ones get less effort.
         has_fix_already = trial.is_alternative or self.hints.has_other_fix
-        is_large = len(self.cluster.nodes) > MAX_NODES and not self.hints.anywhere
+        is_large = (
+            len(self.cluster.nodes) > MAX_NODES_FOR_SAMPLING and not self.hints.may_use_any_pool
+        )
         if has_fix_already and is_large and self.kind_of(trial.edits) is RemedyKind.PRIORITY:
             self.review.reject(Candidate(trial.edits), TOO_COSTLY)
             return None
@@ -256,7 +262,7 @@ class _PodSolver(Solver[Trial]):
         """
         fix = self._test_edits(edits)
         kind = self.kind_of(edits)
-        is_of_diagnosis = edits in self.hints.first
+        is_of_diagnosis = edits in self.hints.diagnosis_edits
         is_repair = is_of_diagnosis and kind.is_repair
         if fix is None and is_of_diagnosis and isinstance(edits[0], CorrectNodeLabel):
             fix = self._correction_with_scale_up(edits)
@@ -289,7 +295,7 @@ class _PodSolver(Solver[Trial]):
         """
         pod, cluster = apply_all(edits, self.pod, self.cluster)
         node = next(node_copy_edits(cluster.view(pod), TargetPools(pod, cluster)), None)
-        if node is None or node.differences or not self._allows((*edits, node)):
+        if node is None or node.difference_count or not self._allows((*edits, node)):
             return None
         if not self.siblings or (repair := self.schedule(edits)) is None:
             return None
@@ -369,10 +375,12 @@ class _PodSolver(Solver[Trial]):
         if AddNode.code in fix.codes:
             fix = self._with_nodes_for_all_waiting(fix)
         outcomes = self.hints.outcomes
-        may_grow = bool(self.hints.never_met) or ReduceReplicas.code in fix.codes
+        may_grow = bool(self.hints.oversized_resources) or ReduceReplicas.code in fix.codes
         if outcomes is None:
             return fix
-        return outcomes.with_least_amounts(fix, self.pod, Wanted.MAY_REACH_GOAL, may_grow=may_grow)
+        return outcomes.with_least_amounts(
+            fix, self.pod, WantedOutcome.MAY_REACH_GOAL, may_grow=may_grow
+        )
 
     def _without_needless_step(self, edits: Edits) -> Candidate | None:
         """Return a fix with only the edits that the pod needs; None if it gets no node at all."""
@@ -395,7 +403,9 @@ class _PodSolver(Solver[Trial]):
         cordoned = (
             name
             for name, trace in self.attempt.traces.items()
-            if name != first.node and name not in self.usable.closed and only_cordoned(trace)
+            if name != first.node
+            and name not in self.usable.closed_nodes
+            and is_only_cordoned(trace)
         )
         pods = [self.attempt.pod, *map(self.cluster.view, self.siblings)]
 
@@ -415,7 +425,7 @@ class _PodSolver(Solver[Trial]):
 
     def _is_pointless_cut(self, edit: Edit) -> bool:
         """Return whether the edit leaves next to nothing of a request that some node could meet."""
-        if not is_deep_cut(edit) or edit.resource in self.hints.never_met:
+        if not is_deep_cut(edit) or edit.resource in self.hints.oversized_resources:
             return False
         return edit.size > _DEEPEST_CUT
 
@@ -486,7 +496,7 @@ class _PodSolver(Solver[Trial]):
         if self._evicts_sibling(victims) or all(victim.terminating for victim in victims):
             return None
         # An eviction can restart a whole group, such as a LeaderWorkerSet's, with the pod in it.
-        if self.pod.key in stopped_with((victim.key for victim in victims), cluster.snapshot):
+        if self.pod.key in pods_stopped_with((victim.key for victim in victims), cluster.snapshot):
             return None
         keys = tuple(victim.key for victim in victims)
         return Candidate(edits, tuple(preemption.nominated), dry_run_victims=keys)
@@ -525,7 +535,7 @@ class _PodSolver(Solver[Trial]):
         """
         if not isinstance(edit, DeletePods):
             return edit
-        claims = claims_left_behind(
+        claims = claims_to_give_up(
             edit.pods, self.pod, self.cluster, cluster_with_pod, self.scheduler
         )
         if claims is None:

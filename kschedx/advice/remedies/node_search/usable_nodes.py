@@ -7,7 +7,7 @@ are merely full, the same toleration "borrows" the nodes of others. Such a fix g
 
 from typing import Final, Self
 
-from kschedx.advice.edits.cloud_pools import kind_in
+from kschedx.advice.edits.cloud_pools import remedy_kind_in_cluster
 from kschedx.advice.edits.edit import Edit, Edits
 from kschedx.advice.edits.nodes import LabelNode, RemoveTaint, Uncordon
 from kschedx.advice.edits.placement import (
@@ -46,9 +46,9 @@ class UsableNodes(Record):
     """Which nodes would take a Pending pod, if no other pods were in its way."""
 
     cluster: ClusterView
-    closed: frozenset[str]
+    closed_nodes: frozenset[str]
     """The deliberately cordoned control-plane nodes; empty if the pod needs one of them."""
-    exist: bool
+    has_any: bool
     """Whether the pod's selector, affinity, tolerations, hardware and volumes allow any node."""
     are_only_full: bool = False
     """Whether some node lacks nothing but free room, and the pod's pools can still grow."""
@@ -71,7 +71,7 @@ class UsableNodes(Record):
                 return cls(
                     cluster,
                     frozenset(() if name in closed else closed),
-                    exist=True,
+                    has_any=True,
                     are_only_full=not cannot_grow and _is_any_node_only_full(attempt),
                 )
             volumes_allow_node = all(
@@ -80,23 +80,23 @@ class UsableNodes(Record):
             )
             if volumes_allow_node and name not in closed:
                 volumes_allow_a_worker = True
-        return cls(cluster, frozenset(closed), exist=False)
+        return cls(cluster, frozenset(closed), has_any=False)
 
     def kind_of(self, edits: Edits) -> RemedyKind:
         """Return the kind of fix that these edits are for this pod."""
         borrows = any(map(self._borrows, edits))
-        return RemedyKind.BORROW_NODES if borrows else kind_in(edits, self.cluster)
+        return RemedyKind.BORROW_NODES if borrows else remedy_kind_in_cluster(edits, self.cluster)
 
     def _borrows(self, edit: Edit) -> bool:
         """Return whether the edit opens nodes to the pod that are not meant for it."""
         if isinstance(edit, Uncordon):
-            return edit.node in self.closed
+            return edit.node in self.closed_nodes
         if isinstance(edit, RemoveTaint) and self._reserves_pool(edit):
             return True
         if isinstance(edit, DropNodeSelector | DropNodeAffinity):
             # A selector that matches existing nodes is intended, and no mistake.
             return self.are_only_full
-        return self.exist and isinstance(edit, AddToleration | RemoveTaint | LabelNode)
+        return self.has_any and isinstance(edit, AddToleration | RemoveTaint | LabelNode)
 
     def _reserves_pool(self, edit: RemoveTaint) -> bool:
         """Return whether all nodes of the pool have the taint, which shows that it is intended."""
@@ -139,5 +139,5 @@ def _is_temporary(cause: Cause) -> bool:
 def _lacks_hardware(cause: Cause) -> bool:
     """Return whether the node has none of the hardware that the pod asks for."""
     if isinstance(cause, TOO_FEW_DEVICES.if_loaded):
-        return any(not request.matching_count for request in cause.lacking)
+        return any(not request.matching_count for request in cause.unmet_requests)
     return isinstance(cause, InsufficientResource) and not cause.allocatable

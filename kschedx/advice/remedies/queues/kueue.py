@@ -19,18 +19,22 @@ from kschedx.advice.remedies.queues.kueue_changes import (
     flavors_with_paths,
     name_test_operation,
     patch_change,
-    policies,
-    repairs,
+    propose_policies,
+    propose_repairs,
 )
-from kschedx.advice.remedies.queues.kueue_job_changes import fewer_pods, other_flavors, other_queues
-from kschedx.advice.trials.amounts import least
+from kschedx.advice.remedies.queues.kueue_job_changes import (
+    propose_fewer_pods,
+    propose_other_flavors,
+    propose_other_queues,
+)
+from kschedx.advice.trials.amounts import minimize_amounts
 from kschedx.advice.trials.review import Review
 from kschedx.base.record import Record, replace
 from kschedx.base.words import join_all
 from kschedx.base.work import Allowance, SearchKind, stop_if_out_of_work
 from kschedx.diagnosis.explain.kueue.diagnoses import AdmissionNotChecked, diagnose_admission
 from kschedx.diagnosis.explain.kueue.diagnosis import AdmissionDiagnosis
-from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence, missing
+from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence, missing_amount
 from kschedx.diagnosis.explain.kueue.outcome import admission_outcome, newly_evicted
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.json_patch import Operation
@@ -110,7 +114,12 @@ _MAX_TRIES: Final = 5
 """The most changes of one kind that are replayed."""
 _MAX_SMALL_STEPS: Final = 3
 """The number of tries after which a quota is raised for all Workloads ahead in line at once."""
-_ALTERNATIVES: Final = (other_flavors, other_queues, policies, fewer_pods)
+_ALTERNATIVES: Final = (
+    propose_other_flavors,
+    propose_other_queues,
+    propose_policies,
+    propose_fewer_pods,
+)
 """Each function proposes changes of one kind, of which only the best one is kept."""
 
 
@@ -152,12 +161,12 @@ class AdmissionSolver:
         is_needless = not evidence.waits or evidence.verdict.victims or not evidence.queued.workload
         with Allowance(SearchKind.FIXES) as allowance:
             if not is_needless and not isinstance(self.diagnosis, AdmissionNotChecked):
-                for change in repairs(evidence):
+                for change in propose_repairs(evidence):
                     self._keep_best([self._try(change)])
                 for propose in _ALTERNATIVES:
                     self._keep_best(map(self._try, islice(propose(evidence), _MAX_TRIES)))
                     if any(tried.outcome.reaches_goal for tried in self._kept):
-                        allowance.end_if_late()
+                        allowance.limit_further_fixes()
                 self._keep_best(self._try_quota_changes())
         review.replays = self.replays
         review.limit_hit = allowance.ran_out
@@ -187,7 +196,7 @@ class AdmissionSolver:
                 self._kept[-1] = milder
             return is_enough
 
-        least(tried.change.amounts, keep_if_enough)
+        minimize_amounts(tried.change.amounts, keep_if_enough)
 
     def _try(self, change: QueueingChange) -> TriedChange:
         """Replay Kueue with the change, for the cohorts of the Workload's old and new queue."""
@@ -200,7 +209,7 @@ class AdmissionSolver:
         workload = changed_workloads.get(before.workload.key, before.workload)
         after = replace(before, queued=replace(before.queued, workload=workload))
         queues = before.queue.name, after.local_queue.spec.cluster_queue
-        after = replace(after, kueue=before.kueue.around(queues, change.objects))
+        after = replace(after, kueue=before.kueue.restricted_to_queues(queues, change.objects))
         diagnosis = diagnose_admission(after)
         evicts = newly_evicted(before, after)
         outcome = admission_outcome(after, diagnosis, evicts)
@@ -208,7 +217,7 @@ class AdmissionSolver:
         # A lasting diagnosis stays until somebody acts. Merely waiting for quota is better.
         ends_lasting_fault = self.diagnosis.lasting and not diagnosis.lasting
         gets_quota = outcome.queue.stage is not AdmissionStage.WAITS
-        helps = is_repair(change.made.code) or ends_lasting_fault or gets_quota
+        helps = is_repair(change.instructions.code) or ends_lasting_fault or gets_quota
         return TriedChange(change, after, outcome, evicts, helps)
 
     def _try_quota_changes(self) -> Iterator[TriedChange]:
@@ -218,12 +227,12 @@ class AdmissionSolver:
         # Kueue does not even try a Workload that waits behind the head of its queue.
         if evidence.verdict.obstacle is QueueObstacle.BEHIND_HEAD:
             return
-        if evidence.uncovered or not evidence.shortfalls:
+        if evidence.uncovered_requests or not evidence.shortfalls:
             return
         shortfall = evidence.shortfalls[0]
         fields = [(own_queue, "borrowingLimit")]
         # The keepers are the other queues whose lendingLimit holds back unused quota.
-        if keepers := evidence.keepers(shortfall):
+        if keepers := evidence.withholding_queues(shortfall):
             fields.append((keepers[0], "lendingLimit"))
         fields.append((own_queue, "nominalQuota"))
         for queue_name, field in fields:
@@ -242,7 +251,7 @@ class AdmissionSolver:
         quotas: tuple[_Quota, ...] = ()
         for tries_so_far in range(_MAX_TRIES):
             for shortfall in waiting.shortfalls_in(flavor) or waiting.shortfalls:
-                amount = missing(shortfall)
+                amount = missing_amount(shortfall)
                 if tries_so_far >= _MAX_SMALL_STEPS:
                     amount += _requested_ahead(waiting, shortfall.resource)
                 extra[shortfall.flavor, shortfall.resource] += amount
@@ -257,7 +266,9 @@ class AdmissionSolver:
             extra = Counter(
                 {(quota.flavor, quota.resource): quota.after - quota.before for quota in quotas}
             )
-            siblings = (tried.after.about(workload.key) for workload in tried.after.siblings)
+            siblings = (
+                tried.after.evidence_about(workload.key) for workload in tried.after.siblings
+            )
             waiting = max(
                 siblings, key=lambda sibling: sibling.verdict.place or 0, default=tried.after
             )
@@ -274,7 +285,7 @@ def _requested_ahead(evidence: AdmissionEvidence, resource: str) -> int:
     Workloads that can never be admitted do not count.
     """
     total = 0
-    for other in map(evidence.about, evidence.ahead):
-        if not other.never_fitting:
+    for other in map(evidence.evidence_about, evidence.workloads_ahead):
+        if not other.never_fitting_pod_set:
             total += sum(pod_set.requests.get(resource, 0) for pod_set in other.verdict.pod_sets)
     return total

@@ -55,7 +55,7 @@ class QueueingChange(Edit):
     code: ClassVar[str] = "change-queueing"
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
 
-    made: Step
+    instructions: Step
     """The instructions with which the user makes the change."""
     objects: tuple[Object, ...]
     """Kueue's objects after the change."""
@@ -70,14 +70,14 @@ class QueueingChange(Edit):
 
     @property
     def remedy(self) -> RemedyKind:
-        return _REMEDY_KINDS[self.made.code]
+        return _REMEDY_KINDS[self.instructions.code]
 
     @property
     def message(self) -> str:
-        return self.made.message
+        return self.instructions.message
 
     @property
-    def ask(self) -> str:
+    def approver(self) -> str:
         changes_only_the_job = all(isinstance(item, api.KueueWorkload) for item in self.objects)
         return "" if changes_only_the_job else ADMINISTRATOR
 
@@ -132,7 +132,7 @@ def add_operation(path: str, value: object) -> Operation:
     return {"op": "add", "path": path, "value": value}
 
 
-def repairs(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
+def propose_repairs(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
     """Yield a change for each fault that blocks the Workload, however much quota is free."""
     queue = evidence.queue
     name = evidence.queue_name
@@ -152,14 +152,14 @@ def repairs(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
         yield from _label_namespace(evidence)
     yield from _remove_missing_flavors(evidence)
     groups = queue.spec.resource_groups
-    if evidence.uncovered and groups and groups[0].flavors:
+    if evidence.uncovered_requests and groups and groups[0].flavors:
         yield _cover_resources(evidence, len(groups[0].flavors))
 
 
 def _remove_missing_flavors(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
     """Yield the change that removes flavors which do not exist, and so make the queue inactive."""
     queue = evidence.queue
-    faults = (fault for fault in evidence.inactive if fault.reason == "FlavorNotFound")
+    faults = (fault for fault in evidence.inactivity_reasons if fault.reason == "FlavorNotFound")
     missing_names = next((fault.names for fault in faults), ())
     if not missing_names:
         return
@@ -206,7 +206,7 @@ def _cover_resources(evidence: AdmissionEvidence, flavor_count: int) -> Queueing
     path = "/spec/resourceGroups/0"
     quotas = []
     patch = []
-    for resource, needed in evidence.uncovered.items():
+    for resource, needed in evidence.uncovered_requests.items():
         on_all_nodes = sum(
             scheduler_amount(resource, node.status.allocatable.get(resource, 0))
             for node in evidence.snapshot.all(Node).values()
@@ -222,7 +222,7 @@ def _cover_resources(evidence: AdmissionEvidence, flavor_count: int) -> Queueing
     return patch_change("cover-resource", message, evidence.queue, patch)
 
 
-def policies(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
+def propose_policies(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
     """Yield changes of the queue's order and of its preemption policy, the mildest first."""
     queue = evidence.queue
     name = evidence.queue_name
@@ -235,7 +235,7 @@ def policies(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
 
     for policy in _preemption_policies(queue):
         # Preemption helps only a Workload that lacks quota, and would fit if all quota were free.
-        if policy and evidence.shortfalls and not evidence.never_fitting:
+        if policy and evidence.shortfalls and not evidence.never_fitting_pod_set:
             settings = [f"{field} to {value}" for field, value in policy.items()]
             message = f"set {join_few_names(settings)} in {name}"
             preemption: dict[str, Any] = dict(policy)

@@ -17,11 +17,11 @@ from kschedx.advice.remedies.queues.kueue_changes import (
     add_operation,
     patch_change,
 )
-from kschedx.advice.remedies.queues.manifest_changes import count_change
+from kschedx.advice.remedies.queues.manifest_changes import pod_count_diffs
 from kschedx.base.record import replace
 from kschedx.base.similar import nearest_first
 from kschedx.base.words import format_count, join_few_names
-from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence, missing
+from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence, missing_amount
 from kschedx.diagnosis.explain.kueue.owners import GROUP_LABEL, is_gated
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api import kueue as api
@@ -68,7 +68,7 @@ def _job_change(
     return QueueingChange(step, workloads, job, notes, tuple(diffs))
 
 
-def other_queues(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
+def propose_other_queues(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
     """Yield a change to each other LocalQueue, first to those that the label may have meant."""
     current = evidence.workload.spec.queue_name
     queues = evidence.local_queues
@@ -94,7 +94,7 @@ def _queue_command(evidence: AdmissionEvidence, queue_name: str) -> str:
     owner = queued.owner
     label_arguments = "-n", owner.namespace, f"{QUEUE_LABEL}={queue_name}", "--overwrite"
     is_labelled = queued.item and QUEUE_LABEL in queued.item.metadata.labels
-    if queued.integration.keeps_queue and is_labelled:
+    if queued.integration.has_fixed_queue and is_labelled:
         # For such a kind, Kueue's webhook refuses another queue once a pod runs.
         pods = (pod for job in evidence.kueue.index.by_owner[owner] for pod in job.pods)
         if any(pod.spec.node_name for pod in pods):
@@ -107,7 +107,9 @@ def _queue_command(evidence: AdmissionEvidence, queue_name: str) -> str:
         selection = ("-l", f"{GROUP_LABEL}={pod_group}") if pod_group else (gated_pod.name,)
         return kubectl("label", "pods", *selection, *label_arguments)
     elif owner.kind == "Workload":
-        return patch_change("", "", evidence.workload, {"queueName": queue_name}).made.command
+        return patch_change(
+            "", "", evidence.workload, {"queueName": queue_name}
+        ).instructions.command
     # A custom resource is named with its API group, unless its kind already includes that.
     api_group = queued.api_version.rpartition("/")[0]
     needs_group = "." in api_group and "." not in owner.kind
@@ -115,16 +117,16 @@ def _queue_command(evidence: AdmissionEvidence, queue_name: str) -> str:
     return kubectl("label", f"{kind.lower()}/{owner.name}", *label_arguments)
 
 
-def fewer_pods(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
+def propose_fewer_pods(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
     """Yield the change that runs one pod at a time. The search raises that as far as it can."""
-    pod_set = evidence.stuck
+    pod_set = evidence.stuck_pod_set
     shortfalls = evidence.shortfalls
     has_some_quota = shortfalls and all(
-        missing(shortfall) < shortfall.request for shortfall in shortfalls
+        missing_amount(shortfall) < shortfall.request for shortfall in shortfalls
     )
     if not (pod_set and pod_set.count > 1 and has_some_quota):
         return
-    if not evidence.queued.integration.keeps_size:
+    if not evidence.queued.integration.has_fixed_size:
         yield _pod_count_change(evidence, pod_set.name, (_PodCount(pod_set.count, 1),))
 
 
@@ -148,7 +150,7 @@ def _pod_count_change(
     other_pods = sum(pod_set.count for pod_set in pod_sets if pod_set.name != name)
     leaders = other_pods if evidence.queued.integration.admits_each_group else 0
     owner = evidence.queued.owner
-    diffs, notes = count_change(owner, name, old_count + leaders, new_count + leaders)
+    diffs, notes = pod_count_diffs(owner, name, old_count + leaders, new_count + leaders)
 
     new_pod_sets = tuple(
         replace(pod_set, count=new_count, min_count=None) if pod_set.name == name else pod_set
@@ -163,16 +165,16 @@ def _pod_count_change(
     )
 
 
-def other_flavors(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
+def propose_other_flavors(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
     """Yield changes that let the pods use a flavor: tolerations, or a shorter nodeSelector."""
     job = evidence.queued.item
     pod_sets = evidence.workload.spec.pod_sets
     # A misfit is a reason why the pod set that waits cannot use a flavor.
-    misfits = evidence.stuck.misfits if evidence.stuck else ()
+    misfits = evidence.stuck_pod_set.misfits if evidence.stuck_pod_set else ()
     tainted = [misfit.flavor for misfit in misfits if isinstance(misfit, FlavorTaint)]
     excluded = [misfit.flavor for misfit in misfits if isinstance(misfit, FlavorLabels)]
     # The nodeSelector is given up only if no amount of free quota would admit the Workload.
-    flavor_names = [*tainted, *excluded] if evidence.never_fitting else tainted
+    flavor_names = [*tainted, *excluded] if evidence.never_fitting_pod_set else tainted
     for name in flavor_names:
         flavor = evidence.snapshot.all(api.ResourceFlavor)[name].spec
         edit = _with_tolerations if name in tainted else _without_conflicting_selector

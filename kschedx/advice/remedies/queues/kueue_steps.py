@@ -10,9 +10,13 @@ from typing import Final
 
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.kubectl import checks
-from kschedx.advice.kubectl.diffs import Diff, diff_of, new_object
+from kschedx.advice.kubectl.diffs import Diff, diff_of, new_object_diff
 from kschedx.advice.remedies.diagnosis_steps.common_steps import advise_waiting
-from kschedx.advice.remedies.queues.manifest_changes import SETTINGS, affinity_diff, managing_step
+from kschedx.advice.remedies.queues.manifest_changes import (
+    KUEUE_SETTINGS,
+    affinity_diff,
+    manage_namespace_step,
+)
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names, noun_and_names
@@ -114,17 +118,17 @@ def _step_for_missing_workload(evidence: AdmissionEvidence) -> ManualStep:
     match missing_prerequisite:
         case Prerequisite.NAMESPACE if selector:
             namespace = evidence.snapshot.all(Namespace)[evidence.namespace]
-            step = managing_step(action, selector, namespace).with_check(settings_check)
+            step = manage_namespace_step(action, selector, namespace).with_check(settings_check)
         case Prerequisite.PODS:
             step = ManualStep(action, remedy=RemedyKind.CREATE_MISSING).with_check(events_check)
         case Prerequisite.PRIORITY_CLASS:
             class_name = evidence.queued.metadata.labels[PRIORITY_LABEL]
-            diff = new_object("WorkloadPriorityClass", class_name, {"value": "PRIORITY"}, "")
+            diff = new_object_diff("WorkloadPriorityClass", class_name, {"value": "PRIORITY"}, "")
             step = ManualStep(action, diff=diff, remedy=RemedyKind.CREATE_MISSING)
             step = step.with_check(events_check)
         case Prerequisite.FRAMEWORK:
             added_line = f"+ - {evidence.queued.integration.framework}"
-            diff = Diff(SETTINGS, "integrations.frameworks", (added_line,))
+            diff = Diff(KUEUE_SETTINGS, "integrations.frameworks", (added_line,))
             step = ManualStep(action, diff=diff, remedy=RemedyKind.CORRECT_VALUE)
             step = step.with_check(settings_check)
         case _:
@@ -137,7 +141,7 @@ def _steps_for_inactive_queue(evidence: AdmissionEvidence) -> Iterator[ManualSte
     if evidence.verdict.obstacle is QueueObstacle.NO_CLUSTER_QUEUE:
         name = evidence.queue_name.removeprefix("ClusterQueue ")
         yield _creation_step("ClusterQueue", [name], "Kueue puts the workload in that queue")
-    for inactivity in evidence.inactive:
+    for inactivity in evidence.inactivity_reasons:
         if inactivity.reason == "AdmissionCheckInactive":
             action = f"Find out why admission check {inactivity.names[0]} is not active"
             command = "describe", "admissioncheck", inactivity.names[0]
@@ -146,7 +150,7 @@ def _steps_for_inactive_queue(evidence: AdmissionEvidence) -> Iterator[ManualSte
             is_flavor = inactivity.reason == "FlavorNotFound"
             kind = "ResourceFlavor" if is_flavor else "AdmissionCheck"
             result = "the queue becomes active"
-            if len(evidence.inactive) > 1:
+            if len(evidence.inactivity_reasons) > 1:
                 result += ", unless its other faults remain"
             yield _creation_step(kind, inactivity.names, result)
 
@@ -176,7 +180,7 @@ def _steps_for_excluded_flavor(
     specs = {pod_set.name: pod_set.template.spec for pod_set in evidence.workload.spec.pod_sets}
     owner = evidence.queued.owner
     # A misfit is a reason why the pod set that waits cannot use a flavor.
-    misfits = evidence.stuck.misfits if evidence.stuck else ()
+    misfits = evidence.stuck_pod_set.misfits if evidence.stuck_pod_set else ()
     pods = f"pod set {diagnosis.pod_set}" if len(specs) > 1 else f"{owner.kind} {owner.name}"
     for name in (misfit.flavor for misfit in misfits if isinstance(misfit, FlavorLabels)):
         labels = evidence.snapshot.all(ResourceFlavor)[name].spec.node_labels
@@ -247,7 +251,7 @@ def _steps_for_blocking_head(
 def _steps_for_used_quota(evidence: AdmissionEvidence) -> Iterator[ManualStep]:
     """Yield the advice to wait for the other job that holds the most of the scarce quota."""
     for key in evidence.holders(evidence.shortfalls[0]):
-        if evidence.about(key).queued.owner != evidence.queued.owner:
+        if evidence.evidence_about(key).queued.owner != evidence.queued.owner:
             action = f"Wait for {evidence.name(key)}, and ask its owner when it ends"
             result = "its quota then goes to the workloads that wait"
             yield ManualStep(
@@ -260,7 +264,7 @@ def _creation_step(kind: str, names: Sequence[str], result: str) -> ManualStep:
     """Return the advice to create missing objects of Kueue. `result` says what that achieves."""
     action = f"Create {noun_and_names(kind, names)}"
     ask = Row(Label.ASK, ADMINISTRATOR)
-    diff = new_object(kind, names[0], _NEW_SPECS[kind])
+    diff = new_object_diff(kind, names[0], _NEW_SPECS[kind])
     return ManualStep(
         action, (ask,), result=result, remedy=RemedyKind.CREATE_MISSING, diff=diff
     ).with_check(checks.get(f"{kind.lower()}.kueue.x-k8s.io", "-o", "yaml", look_for="one to copy"))

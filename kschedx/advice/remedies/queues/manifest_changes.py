@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, TypeVar
 
 from kschedx.advice.edits.manual import ManualStep
-from kschedx.advice.kubectl.diffs import Diff, diff_of, field_diff, nested
+from kschedx.advice.kubectl.diffs import Diff, diff_of, field_diff, object_with_path
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import capitalized
@@ -20,9 +20,9 @@ from kschedx.model.api.meta import LabelSelector, LabelSelectorRequirement
 from kschedx.model.api.pod import PodSpec
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.printed_commands import kubectl
-from kschedx.model.ecosystem.kueue_integrations import COUNT_FIELDS, ROLES
+from kschedx.model.ecosystem.kueue_integrations import COUNT_FIELDS, KUBEFLOW_ROLES
 
-SETTINGS: Final = "Kueue's Configuration"
+KUEUE_SETTINGS: Final = "Kueue's Configuration"
 """The name under which a diff of Kueue's settings is shown."""
 _NAME_LABEL: Final = "kubernetes.io/metadata.name"
 _SELECTOR_FIELD: Final = "managedJobsNamespaceSelector"
@@ -53,7 +53,7 @@ def _widen_rules(rules: Sequence[_Rule], labels: Mapping[str, str]) -> Iterator[
                 yield replace(rule, values=other_values)
 
 
-def managing_step(action: str, selector: LabelSelector, namespace: Namespace) -> ManualStep:
+def manage_namespace_step(action: str, selector: LabelSelector, namespace: Namespace) -> ManualStep:
     """Return the advice that makes Kueue manage the jobs of this namespace, and of no further one.
 
     `selector` is Kueue's managedJobsNamespaceSelector. Its rules on the namespace's name are
@@ -67,7 +67,9 @@ def managing_step(action: str, selector: LabelSelector, namespace: Namespace) ->
         other_name = match_labels.pop(_NAME_LABEL)
         rules = (*rules, LabelSelectorRequirement(_NAME_LABEL, "In", (other_name,)))
     wider_selector = LabelSelector(match_labels, tuple(_widen_rules(rules, {_NAME_LABEL: name})))
-    diff = diff_of(SETTINGS, as_document(selector), as_document(wider_selector), _SELECTOR_FIELD)
+    diff = diff_of(
+        KUEUE_SETTINGS, as_document(selector), as_document(wider_selector), _SELECTOR_FIELD
+    )
 
     exact_rules = (
         LabelSelectorRequirement(key, "In", (value,)) for key, value in match_labels.items()
@@ -120,7 +122,9 @@ def affinity_diff(owner: str, spec: PodSpec, labels: Mapping[str, str]) -> Diff 
     return diff_of(f"The required node affinity of {owner}", before, after, "nodeSelectorTerms[0]")
 
 
-def count_change(owner: Owner, name: str, before: int, after: int) -> tuple[list[Diff], list[Row]]:
+def pod_count_diffs(
+    owner: Owner, name: str, before: int, after: int
+) -> tuple[list[Diff], list[Row]]:
     """Return the diffs and notes that shrink a job's pod set `name` from `before` to `after` pods.
 
     Both lists are empty if it is not known where the job's kind has that number.
@@ -128,11 +132,11 @@ def count_change(owner: Owner, name: str, before: int, after: int) -> tuple[list
     if owner.kind not in COUNT_FIELDS:
         return [], []
     path, *fields = COUNT_FIELDS[owner.kind]
-    path = path.format(name=name, role=ROLES.get(name, capitalized(name)))
+    path = path.format(name=name, role=KUBEFLOW_ROLES.get(name, capitalized(name)))
     job = f"{owner.kind} {owner.name}"
     if len(fields) == 1:
         return [field_diff(job, f"{path}.{fields[0]}", before, after)], []
     # The number is the product of two fields, as in a JobSet, and the user has to choose both.
-    values = nested(fields[0], "GROUPS") | nested(fields[1], "PODS_PER_GROUP")
+    values = object_with_path(fields[0], "GROUPS") | object_with_path(fields[1], "PODS_PER_GROUP")
     note = Row(Label.NOTE, f"GROUPS times PODS_PER_GROUP must be at most {after}")
     return [diff_of(job, {}, values, path)], [note]

@@ -28,9 +28,9 @@ from kschedx.advice.edits.queues import (
 )
 from kschedx.advice.harm import forbidden_reason, group_prices, groups_that_lose, prices_of
 from kschedx.advice.remedies.new_nodes.models import node_like
-from kschedx.advice.remedies.node_search.edit_sets import edits_for
+from kschedx.advice.remedies.node_search.edit_sets import edits_against_cause
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.trials.amounts import fitted
+from kschedx.advice.trials.amounts import fit_amounts
 from kschedx.advice.trials.review import Review
 from kschedx.advice.trials.search import SearchLimits, Solver, Trial, search
 from kschedx.base.record import replace
@@ -49,14 +49,14 @@ from kschedx.model.cluster.round_amounts import round_up
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.engine.batch import Batch, Group
 from kschedx.replay.engine.causes.cause import Cause
-from kschedx.replay.engine.causes.neighbours import PodToBeApartFrom, RepelledByPod
+from kschedx.replay.engine.causes.neighbours import PodAntiAffinityConflict, RepelledByPod
 from kschedx.replay.engine.causes.queues import (
-    BeyondDeserved,
     ClusterFull,
     ClusterOvercommitted,
     QueueFull,
     QueueNotOpen,
     QueueOverused,
+    QueueShareExceeded,
     QueueShortage,
 )
 from kschedx.replay.engine.scheduler import Scheduler
@@ -64,7 +64,7 @@ from kschedx.replay.simulate.outcome import Outcome, Stop, StopCode
 
 MAX_QUEUE_WEIGHT: Final = 1024
 """The weight from which the search works down to the lowest one that is enough."""
-_CAPACITY_CAUSES: Final = (BeyondDeserved, ClusterFull, ClusterOvercommitted, QueueFull)
+_CAPACITY_CAUSES: Final = (QueueShareExceeded, ClusterFull, ClusterOvercommitted, QueueFull)
 """The reasons for a pod group to wait that adding nodes may remove, such as a full queue."""
 _MAX_NODES: Final = 8
 """How many rejecting nodes are examined. A fix may add as many nodes, even for a small group."""
@@ -106,10 +106,12 @@ class GroupSolver(Solver[Trial]):
         def starts_all(edits: Edits) -> bool:
             return helps(edits) and outcome_with(edits).reaches_goal
 
-        # `fitted` may raise the amounts in the edits by what this many more pods need.
+        # `fit_amounts` may raise the amounts in the edits by what this many more pods need.
         unplaced = max(self.group.min_member, len(self.group.members)) - self.group.placed
         more_pods = max(unplaced, _MAX_NODES - 1)
-        edits = fitted(trial.edits, starts_all, more_pods) or fitted(trial.edits, helps, more_pods)
+        edits = fit_amounts(trial.edits, starts_all, more_pods) or fit_amounts(
+            trial.edits, helps, more_pods
+        )
         if not edits or (batch := session_with(edits)) is None:
             return None
 
@@ -117,12 +119,14 @@ class GroupSolver(Solver[Trial]):
         drawbacks = tuple(group_prices(edits[0], losers))
         fix = Candidate(
             edits,
-            harm=forbidden_reason(edits, self.member(), self.cluster),
+            harm=forbidden_reason(edits, self.pending_pod(), self.cluster),
             drawbacks=drawbacks,
             displaced_count=len(losers.waiting) + len(losers.evicted),
         )
         # A toleration that has a drawback sends the pods to nodes that are meant for others.
-        if AddToleration in map(type, edits) and any(prices_of(edits, self.member(), self.cluster)):
+        if AddToleration in map(type, edits) and any(
+            prices_of(edits, self.pending_pod(), self.cluster)
+        ):
             fix = replace(fix, stated_kind=RemedyKind.BORROW_NODES)
         harm_rows = (Row(Label.HARM, drawback) for drawback in drawbacks)
         return fix.with_outcome(outcome_with(edits)).with_rows(*harm_rows)
@@ -162,11 +166,11 @@ class GroupSolver(Solver[Trial]):
             case QueueFull(shortages=shortages):
                 # This shortage is about the whole group. Those below are about one pod.
                 return _raise_queue_amounts(RaiseCapability, queue, shortages, 1)
-            case BeyondDeserved(shortages=shortages, at_most=True):
+            case QueueShareExceeded(shortages=shortages, at_most=True):
                 return _raise_queue_amounts(RaiseCapability, queue, shortages, waiting)
-            case BeyondDeserved(shortages=shortages) if queue.spec.deserved:
+            case QueueShareExceeded(shortages=shortages) if queue.spec.deserved:
                 return _raise_queue_amounts(RaiseDeserved, queue, shortages, waiting)
-            case BeyondDeserved() | QueueOverused() if not queue.spec.deserved:
+            case QueueShareExceeded() | QueueOverused() if not queue.spec.deserved:
                 # Without spec.deserved, the queue's share follows from its weight.
                 return (RaiseWeight(queue.name, queue.spec.weight, MAX_QUEUE_WEIGHT),)
         return ()
@@ -185,7 +189,7 @@ class GroupSolver(Solver[Trial]):
         for name, trace in islice(member.traces.items(), _MAX_NODES):
             if len(trace.causes) == 1:  # One edit removes only one cause.
                 pod_and_node = PodAndRejectingNode(pod, self.cluster.nodes[name], self.cluster)
-                edits = edits_for(trace.causes[0], pod_and_node)
+                edits = edits_against_cause(trace.causes[0], pod_and_node)
                 yield from (edit for edit in edits if isinstance(edit, kinds))
 
     def _new_node_edits(self) -> Iterator[Edit]:
@@ -199,13 +203,14 @@ class GroupSolver(Solver[Trial]):
                 # An empty copy helps against anti-affinity, and against causes that have an amount.
                 amounts = [cause.short_by() for cause in trace.causes]
                 is_anti_affinity = all(
-                    isinstance(cause, PodToBeApartFrom | RepelledByPod) for cause in trace.causes
+                    isinstance(cause, PodAntiAffinityConflict | RepelledByPod)
+                    for cause in trace.causes
                 )
                 if amounts and (is_anti_affinity or None not in amounts):
                     shortfall_by_node.setdefault(name, sum(amount or 0 for amount in amounts))
         if not shortfall_by_node:
             shortfall_by_node = dict.fromkeys(self._node_with_scarce_resources(), 0)
-        requests = self.cluster.view(self.member()).spec_requests
+        requests = self.cluster.view(self.pending_pod()).spec_requests
         for name in sorted(shortfall_by_node, key=shortfall_by_node.__getitem__):
             if edit := node_like(self.cluster.nodes[name]):
                 yield edit.with_capacity_for(requests, self.cluster)
@@ -229,7 +234,7 @@ class GroupSolver(Solver[Trial]):
             yield largest.name
 
     def _min_member_edits(self) -> Iterator[Edit]:
-        """Yield an edit that lowers `minMember` to the pods that fit. `fitted` may raise that."""
+        """Yield a cut of `minMember` to the pods that fit. `fit_amounts` may raise it again."""
         if (count := max(self.group.placed, 1)) < self.group.min_member:
             yield LowerMinMember(self.group.key, self.group.min_member, count)
 
@@ -245,7 +250,7 @@ class GroupSolver(Solver[Trial]):
                 yield SuspendJob(key, f"{job.namespace}/{job.name}")
 
     def _priority_edits(self) -> Iterator[Edit]:
-        """Yield an edit that gives the pod group the highest PriorityClass, for `fitted` to lower.
+        """Yield an edit that gives the group the highest PriorityClass. `fit_amounts` may lower it.
 
         Nothing is yielded if the group already has the highest priority in its queue.
         """
@@ -267,7 +272,7 @@ class GroupSolver(Solver[Trial]):
 
     # The replays that test the edits.
 
-    def member(self) -> Pod:
+    def pending_pod(self) -> Pod:
         """Return a pending pod of the group, or an empty pod if the group has none yet."""
         waiting = (self.cluster.waiting.get(member.pod) for member in self.group.members)
         return next((view.pod for view in waiting if view is not None), Pod())
@@ -281,7 +286,7 @@ class GroupSolver(Solver[Trial]):
 
         Return None if the session has no such group, or if the pods that it would get are unknown.
         """
-        _, cluster = apply_all(edits, self.member(), self.cluster)
+        _, cluster = apply_all(edits, self.pending_pod(), self.cluster)
         if isinstance(edit := edits[0], PodEdit):
             waiting = (self.cluster.waiting.get(member.pod) for member in self.group.members)
             changed = [edit.apply_to_pod(view.pod) for view in waiting if view is not None]

@@ -25,23 +25,23 @@ from kschedx.changes.deploy.commands import (
     Command,
     DeleteObjects,
     KnownResult,
-    Progress,
+    ScriptProgress,
     WaitFor,
 )
-from kschedx.changes.deploy.errors import UndecidedError, UnreadableError, in_line
+from kschedx.changes.deploy.errors import UndecidedError, UnreadableError, with_line_number
 from kschedx.changes.deploy.helm.flags import ONLY_IN_HELM_4
 from kschedx.changes.deploy.helm.preflight import UnknownKindError, require_creatable
-from kschedx.changes.deploy.helm.release_objects import UNSEEN_IN_RELEASES, objects_of_release
+from kschedx.changes.deploy.helm.release_objects import UNSEEN_KINDS_NOTE, objects_of_release
 from kschedx.changes.deploy.helm.rendering import ChartRenderer
 from kschedx.changes.deploy.helm.revisions import (
     DEPLOYED,
     FAILED,
     HELM_HOOKS,
     UNINSTALLED,
-    Content,
-    History,
+    ReleaseHistory,
     ReleaseName,
     ReleaseRevision,
+    RevisionContent,
     stored_object,
 )
 from kschedx.changes.deploy.helm.upgrade import Upgrade
@@ -49,7 +49,7 @@ from kschedx.changes.deploy.kind_roles import KindRole, role_of
 from kschedx.changes.deploy.kubectl.flags import KubectlCall
 from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.script_server import ScriptServer
-from kschedx.changes.deploy.selection import Selection, named_in
+from kschedx.changes.deploy.selection import Selection, objects_in_document
 from kschedx.changes.deploy.write_manifests import WriteManifests
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.core import Namespace
@@ -67,14 +67,14 @@ from kschedx.model.snapshot.admission.object_options import ObjectOptions
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.files.hooks import BEFORE_CREATION
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.apply import Method
+from kschedx.replay.apiserver.apply import WriteMethod
 from kschedx.replay.apiserver.documents import metadata_of
 from kschedx.replay.apiserver.errors import RefusedError
-from kschedx.replay.apiserver.named import Named
+from kschedx.replay.apiserver.named import RequestedObject
 
 Parts = Generator[Command, None, bool]
 """A generator that yields parts of a command, and returns whether they have succeeded."""
-_CLIENT_SIDE_METHOD: Final = Method(tool=HELM, server_side=False)
+_CLIENT_SIDE_METHOD: Final = WriteMethod(tool=HELM, server_side=False)
 _DROPPED_VALUES_NOTE: Final = (
     "Helm drops values that the release has now: --reset-then-reuse-values keeps them"
 )
@@ -94,10 +94,10 @@ class HelmCommand(ChangingCommand, kw_only=True):
     release: str
     timeout: int
     renderer: ChartRenderer
-    installed: Callable[[ReleaseName], History | None]
+    installed: Callable[[ReleaseName], ReleaseHistory | None]
     """A function that reads a release from the live cluster, or returns None for a snapshot."""
 
-    def parts(self, progress: Progress) -> Iterator[Command]:
+    def parts(self, progress: ScriptProgress) -> Iterator[Command]:
         namespace = self.call.text("namespace") or progress.server().snapshot.context_namespace
         action = _Action(self, ReleaseName(namespace or DEFAULT_NAMESPACE, self.release), progress)
         try:
@@ -113,7 +113,7 @@ class HelmCommand(ChangingCommand, kw_only=True):
         except OutOfReachError as error:
             yield action.report(doubts=[Doubt(str(error), code=DoubtCode.NOT_READ)])
         except NotRenderedError as error:
-            raise in_line(UnreadableError(str(error)), self.line) from None
+            raise with_line_number(UnreadableError(str(error)), self.line) from None
 
 
 class RenderingPhase(KnownResult, kw_only=True):
@@ -130,7 +130,7 @@ class _Action(Record, dict=True):
 
     command: HelmCommand
     release: ReleaseName
-    progress: Progress
+    progress: ScriptProgress
 
     def install(self) -> Parts:
         call = self.command.call
@@ -160,7 +160,7 @@ class _Action(Record, dict=True):
                 f"another operation on {self.release} is in progress",
                 "wait for it, or end it with helm rollback",
             )
-        last_good = history.deployed
+        last_good = history.last_successful
         base = last_good or history.newest
         new = yield from self._render(base)
         succeeds = yield from self._deploy("upgrade", new, base)
@@ -181,10 +181,10 @@ class _Action(Record, dict=True):
         requested = int(arguments[1]) if len(arguments) > 1 else 0
         if not history.revisions:
             raise self._not_installed_error("check its namespace")
-        number = requested or history.last - 1  # to Helm, 0 means the previous revision
+        number = requested or history.last_number - 1  # to Helm, 0 means the previous revision
         target, _ = history.revisions.get(number, (None, ""))
         # A snapshot shows no revision numbers, and only the script's own revisions have content.
-        if not history.is_whole and (requested or target is None or target.content is None):
+        if not history.is_complete and (requested or target is None or target.content is None):
             raise UndecidedError(
                 f"only the live cluster shows the earlier revisions of {self.release}",
                 DoubtCode.NOT_READ,
@@ -197,7 +197,7 @@ class _Action(Record, dict=True):
         call = self.command.call
         history = self._history
         if history.status == UNINSTALLED:
-            if not (history.revisions or (history.is_whole and call.is_set("ignore-not-found"))):
+            if not (history.revisions or (history.is_complete and call.is_set("ignore-not-found"))):
                 raise self._not_installed_error("check its namespace")
             history.revisions.clear()  # at most the history was left, by --keep-history
             return True
@@ -205,7 +205,7 @@ class _Action(Record, dict=True):
         if not (yield from self._run_hooks(newest, "pre-delete")):
             return False
         yield from self._delete(newest, keep=None, waits=self._waits)
-        history.revisions[history.last] = newest, UNINSTALLED
+        history.revisions[history.last_number] = newest, UNINSTALLED
         if not call.is_set("keep-history"):
             history.revisions.clear()
         return (yield from self._run_hooks(newest, "post-delete"))
@@ -214,7 +214,7 @@ class _Action(Record, dict=True):
         """Return a part that only reports `facts`: fields of `Request`, such as `notes`."""
         return KnownResult(**self._part_fields(), request=Request(**facts))
 
-    def _part_fields(self, *named: Named) -> dict[str, Any]:
+    def _part_fields(self, *named: RequestedObject) -> dict[str, Any]:
         """Return the constructor arguments that all parts share, for a part about these objects."""
         selection = Selection(named, self.release.namespace)
         return {
@@ -229,28 +229,28 @@ class _Action(Record, dict=True):
         return not self.progress.has_failed()
 
     @cached_property
-    def _history(self) -> History:
+    def _history(self) -> ReleaseHistory:
         """The release's revisions. The server keeps them for the later commands of the script."""
         server = self.progress.server()
         if self.release not in server.releases:
             if (live := self.command.installed(self.release)) is not None:
                 # Each simulation adds revisions to its own copy.
-                server.releases[self.release] = History(dict(live.revisions))
+                server.releases[self.release] = ReleaseHistory(dict(live.revisions))
             else:
                 # In a snapshot, only annotated objects show that the release is installed.
                 is_installed = any(
                     objects_of_release(server.snapshot, self.release.namespace, self.release.name)
                 )
-                server.releases[self.release] = History(
+                server.releases[self.release] = ReleaseHistory(
                     {1: (ReleaseRevision(self.release), DEPLOYED)} if is_installed else {},
-                    is_whole=False,
+                    is_complete=False,
                 )
-        history: History = server.releases[self.release]
+        history: ReleaseHistory = server.releases[self.release]
         return history
 
     def _not_installed_error(self, hint: str) -> Exception:
         """Return the error for a missing release. A snapshot cannot prove that it is missing."""
-        if self._history.is_whole:
+        if self._history.is_complete:
             return RefusedError(f"{self.release} is not installed", hint)
         return UndecidedError(
             f"no object in the input belongs to {self.release}", DoubtCode.NOT_READ
@@ -270,8 +270,8 @@ class _Action(Record, dict=True):
         """Render the chart, and return the new revision. `base` is None for an install."""
         server = self.progress.server()
         line = self.command.line
-        number = self._history.last + 1
-        good_numbers = self._history.good_numbers
+        number = self._history.last_number + 1
+        good_numbers = self._history.successful_numbers
         renderer = self.command.renderer.with_arguments(server.helm_arguments.get(line, ()))
         upgrade = Upgrade(line, self.release, renderer, number, base, server.release, good_numbers)
         yield RenderingPhase(**self._part_fields(), request=Request(), upgrade=upgrade)
@@ -284,7 +284,7 @@ class _Action(Record, dict=True):
         if not self.command.call.is_set("take-ownership"):
             require_creatable(new, base, server, renderer.workstation)
         doubts = [_snapshot_doubt(message) for message in new.doubts]
-        if not self._history.is_whole:
+        if not self._history.is_complete:
             doubts.append(_snapshot_doubt(_UNSEEN_REFUSALS_DOUBT))
         notes = [_DROPPED_VALUES_NOTE] if renderer.forgets_values(base) else []
         yield self.report(doubts=doubts, notes=notes)
@@ -310,7 +310,9 @@ class _Action(Record, dict=True):
         if not self.command.call.is_set("create-namespace"):
             raise RefusedError(f"no Namespace {name}", "add --create-namespace")
         manifest = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}
-        yield WriteManifests(**self._part_fields(*named_in(manifest)), method=_CLIENT_SIDE_METHOD)
+        yield WriteManifests(
+            **self._part_fields(*objects_in_document(manifest)), method=_CLIENT_SIDE_METHOD
+        )
 
     def _deploy(self, event: str, new: ReleaseRevision, base: ReleaseRevision | None) -> Parts:
         """Replace the revision `base` with `new`. `event` is "install", "upgrade" or "rollback"."""
@@ -335,7 +337,9 @@ class _Action(Record, dict=True):
         self._history.add(new, DEPLOYED if succeeds else FAILED)
         return succeeds
 
-    def _new_objects(self, content: Content, base: ReleaseRevision | None) -> list[Named]:
+    def _new_objects(
+        self, content: RevisionContent, base: ReleaseRevision | None
+    ) -> list[RequestedObject]:
         """Return the objects that `content` adds, which --cleanup-on-fail would delete again."""
         snapshot = self.progress.server().snapshot
         objects = content.objects
@@ -351,7 +355,7 @@ class _Action(Record, dict=True):
     def _make_apply_part(
         self,
         event: str,
-        content: Content,
+        content: RevisionContent,
         base: ReleaseRevision | None,
         *,
         server_side: bool | None,
@@ -367,9 +371,9 @@ class _Action(Record, dict=True):
             )
         if base and server_side:
             # The live objects show who owns each field, and so which conflicts there are.
-            for named in base.live.values():
+            for named in base.live_objects.values():
                 server.known.learn(named.in_namespace(self.release.namespace))
-        method = Method(
+        method = WriteMethod(
             tool=HELM,
             server_side=server_side,
             replaces=replaces,
@@ -380,13 +384,17 @@ class _Action(Record, dict=True):
             # Helm first takes over the fields that it has written client-side. A dry run on the
             # real server cannot do that, so it sends the resulting object client-side instead.
             # Conflicts with other field managers are still found by the simulation.
-            method = replace(method, sent_as=replace(method, server_side=False))
+            method = replace(method, dry_run_method=replace(method, server_side=False))
         last_applied = base.content.objects if base and base.content else {}
         fields = self._part_fields(*content.objects.values())
         absent = () if event == "rollback" else self._absent_objects(content, base)
-        return WriteManifests(**fields, method=method, last=last_applied, absent=absent)
+        return WriteManifests(
+            **fields, method=method, last_applied=last_applied, known_absent=absent
+        )
 
-    def _absent_objects(self, content: Content, base: ReleaseRevision | None) -> list[ObjectName]:
+    def _absent_objects(
+        self, content: RevisionContent, base: ReleaseRevision | None
+    ) -> list[ObjectName]:
         """Return the new ConfigMaps and Secrets that cannot exist yet if Helm accepts the command.
 
         Helm refuses to write over an object that is no part of the release. But it adopts one that
@@ -424,8 +432,8 @@ class _Action(Record, dict=True):
             objects = revision.content.objects
         else:
             items = objects_of_release(snapshot, self.release.namespace, self.release.name)
-            objects = {ObjectName.of(item): Named.of(item) for item in items}
-            yield self.report(notes=[UNSEEN_IN_RELEASES])
+            objects = {ObjectName.of(item): RequestedObject.of(item) for item in items}
+            yield self.report(notes=[UNSEEN_KINDS_NOTE])
 
         dropped = {name: named for name, named in objects.items() if name not in (keep or ())}
         kept: list[ObjectName] = []
@@ -450,13 +458,13 @@ class _Action(Record, dict=True):
             yield _Delete(
                 **self._part_fields(*reversed(deleted)),
                 waits=waits,
-                follows_apply=bool(keep),
+                is_pruning=bool(keep),
                 timeout=self.command.timeout,
                 orphans=cascade == "orphan",
                 in_foreground=cascade == "foreground",
             )
 
-    def _wait_for(self, content: Content) -> Parts:
+    def _wait_for(self, content: RevisionContent) -> Parts:
         """Wait for the rollouts of a revision's workloads, as --wait does."""
         snapshot = self.progress.server().snapshot
         workloads = []
@@ -484,7 +492,7 @@ class _Action(Record, dict=True):
         yield from self._delete_hooks(hooks[::-1], "hook-succeeded")
         return True
 
-    def _run_hook(self, hook: Named, revision: ReleaseRevision) -> Parts:
+    def _run_hook(self, hook: RequestedObject, revision: ReleaseRevision) -> Parts:
         """Create a hook's object. For a Job or a Pod, also wait until its pods have started."""
         fields = self._part_fields(hook)
         server_side = bool(self._is_server_side(revision))
@@ -503,7 +511,7 @@ class _Action(Record, dict=True):
         yield self.report(notes=["hooks are assumed to succeed once their pods have started"])
         return True
 
-    def _delete_hooks(self, hooks: Sequence[Named], policy: str) -> Parts:
+    def _delete_hooks(self, hooks: Sequence[RequestedObject], policy: str) -> Parts:
         """Delete the hooks whose helm.sh/hook-delete-policy includes `policy`."""
         for hook in hooks:
             policies = HELM_HOOKS.delete_policies(metadata_of(hook.manifest))
@@ -526,7 +534,12 @@ def _snapshot_doubt(message: str) -> Doubt:
 
 
 def _is_kept_by_policy(
-    name: ObjectName, named: Named, snapshot: Snapshot, progress: Progress, *, is_uninstall: bool
+    name: ObjectName,
+    named: RequestedObject,
+    snapshot: Snapshot,
+    progress: ScriptProgress,
+    *,
+    is_uninstall: bool,
 ) -> bool | None:
     """Return whether helm.sh/resource-policy saves an object from deletion; None if unknown.
 
@@ -543,9 +556,9 @@ def _is_kept_by_policy(
         return HELM_KEEP_AT_UNINSTALL.key in manifest.metadata.annotations
     # Without the manifest, the live object has to stand in for it. Its annotation counts only if it
     # comes from the chart, and was not added by somebody else.
-    if stored is None or not options.is_live(HELM_KEEP_AT_UNINSTALL):
+    if stored is None or not options.is_on_live_object(HELM_KEEP_AT_UNINSTALL):
         return False
-    return _has_helm_set_policy(progress.server().first.original(stored))
+    return _has_helm_set_policy(progress.server().initial.original(stored))
 
 
 def _has_helm_set_policy(document: dict[str, Any] | None) -> bool | None:

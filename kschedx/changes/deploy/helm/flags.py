@@ -12,7 +12,7 @@ from typing import Final
 
 from kschedx.base.words import join_all
 from kschedx.changes.deploy.errors import UnreadableError
-from kschedx.changes.deploy.kubectl.flags import KubectlCall, flags_in, shown
+from kschedx.changes.deploy.kubectl.flags import KubectlCall, parse_flags, safe_to_show
 
 # Flags are separated by spaces. One that takes a value ends in "=", and its short form follows a
 # comma: "values,f=" stands for --values and -f.
@@ -63,18 +63,18 @@ def parse_helm(words: Sequence[str]) -> KubectlCall:
             "render the chart yourself, and give the result to kschedx check",
         )
     # A lenient first pass finds the verb, which is the first word that is no flag and no value of
-    # one. `flags_in` returns such words under the empty key.
-    flags = flags_in(words, f"{_GLOBAL_FLAGS} {_FLAGS_BY_VERB['upgrade']}", strict=False)
+    # one. `parse_flags` returns such words under the empty key.
+    flags = parse_flags(words, f"{_GLOBAL_FLAGS} {_FLAGS_BY_VERB['upgrade']}", strict=False)
     word = flags.get("", ("",))[0]
     verb = _SYNONYMS.get(word, word)
     if verb in _VERBS_WITHOUT_EFFECT.split():
         return KubectlCall(verb, flags.pop("")[1:], flags)
     if verb not in _FLAGS_BY_VERB:
         raise UnreadableError(
-            f"kschedx cannot read helm {shown(word)}" if word else "helm needs a command",
+            f"kschedx cannot read helm {safe_to_show(word)}" if word else "helm needs a command",
             f"it reads {join_all(CHANGING_VERBS)}, and runs no plugin",
         )
-    flags = flags_in(words, f"{_GLOBAL_FLAGS} {_FLAGS_BY_VERB[verb]}", strict=True)
+    flags = parse_flags(words, f"{_GLOBAL_FLAGS} {_FLAGS_BY_VERB[verb]}", strict=True)
     call = KubectlCall(verb, flags.pop("")[1:], flags)
     allowed_counts, needed = _ARGUMENTS[verb]
     if len(call.arguments) not in allowed_counts or not all(call.arguments):
@@ -85,7 +85,7 @@ def parse_helm(words: Sequence[str]) -> KubectlCall:
 def with_flags(call: KubectlCall, words: Sequence[str]) -> KubectlCall:
     """Return the call of an install or upgrade, with the flags in `words` added at its end."""
     flags = dict(call.flags)
-    for name, values in flags_in(words, _FLAGS_BY_VERB["upgrade"], strict=True).items():
+    for name, values in parse_flags(words, _FLAGS_BY_VERB["upgrade"], strict=True).items():
         if name:
             flags[name] = (*call.flags.get(name, ()), *values)
     return KubectlCall(call.verb, call.arguments, flags)

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.changes.deploy.errors import UndecidedError
-from kschedx.changes.deploy.helm.release_objects import IN_RELEASES, is_in_release
+from kschedx.changes.deploy.helm.release_objects import KINDS_IN_RELEASES, is_in_release
 from kschedx.changes.deploy.helm.revisions import (
     ReleaseName,
     ReleaseRevision,
@@ -25,9 +25,9 @@ from kschedx.model.repository.masking import safe_message
 from kschedx.model.repository.workstation import Workstation
 from kschedx.model.snapshot.other_objects import is_custom
 from kschedx.replay.apiserver.errors import RefusedError
-from kschedx.replay.apiserver.named import Named
+from kschedx.replay.apiserver.named import RequestedObject
 
-UNKNOWN_KIND: Final = lazy_compile(r'no matches for kind "(\w+)" in version "([\w./-]+)"')
+UNKNOWN_KIND_PATTERN: Final = lazy_compile(r'no matches for kind "(\w+)" in version "([\w./-]+)"')
 """Matches Helm's error for a kind that is not served. It captures the kind and the apiVersion."""
 _FOREIGN_OBJECT: Final = lazy_compile(
     r'(\w+) "([\w.:-]+)" in namespace "([\w-]*)" exists and cannot be'
@@ -65,7 +65,7 @@ def require_creatable(
     added = {name: named for name, named in new.content.objects.items() if name not in installed}
     for name, named in added.items():
         item = stored_object(named, name, server.snapshot)
-        if not isinstance(item, IN_RELEASES):
+        if not isinstance(item, KINDS_IN_RELEASES):
             continue
         if not is_in_release(item, release.namespace, release.name):
             raise _foreign_object_error(name, release, item.metadata.annotations)
@@ -73,19 +73,19 @@ def require_creatable(
     stubs = list(_stubs_for_dry_run(added, server, installs_crds=new.has_crds and base is None))
     if not stubs or workstation.cluster_options is None:  # None means that no cluster is live
         return
-    objection = workstation.objection_to(release.namespace, release.name, stubs)
+    objection = workstation.dry_run_error(release.namespace, release.name, stubs)
     if match := _FOREIGN_OBJECT.search(objection):
         kind, object_name, namespace = match.groups()
         annotations = dict(_WRONG_OWNER_MARK.findall(objection))
         raise _foreign_object_error(ObjectName(kind, namespace, object_name), release, annotations)
-    if match := UNKNOWN_KIND.search(objection):
+    if match := UNKNOWN_KIND_PATTERN.search(objection):
         raise UnknownKindError(match[1], match[2])
     if objection:
         raise UndecidedError(safe_message("helm template", objection, ()))
 
 
 def _stubs_for_dry_run(
-    objects: dict[ObjectName, Named], server: ScriptServer, *, installs_crds: bool
+    objects: dict[ObjectName, RequestedObject], server: ScriptServer, *, installs_crds: bool
 ) -> Iterator[dict[str, Any]]:
     """Yield a manifest with only the kind and name for each object that a dry run can judge.
 

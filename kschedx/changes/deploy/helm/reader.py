@@ -18,9 +18,9 @@ from kschedx.changes.deploy.errors import UnreadableError
 from kschedx.changes.deploy.helm.commands import HelmCommand
 from kschedx.changes.deploy.helm.flags import CHANGING_VERBS, parse_helm
 from kschedx.changes.deploy.helm.rendering import ChartRenderer
-from kschedx.changes.deploy.helm.revisions import History, InstalledRevision, ReleaseName
+from kschedx.changes.deploy.helm.revisions import InstalledRevision, ReleaseHistory, ReleaseName
 from kschedx.changes.deploy.kubectl.flags import KubectlCall
-from kschedx.changes.deploy.kubectl.reader import Script, seconds_in
+from kschedx.changes.deploy.kubectl.reader import Script, parse_seconds
 from kschedx.changes.deploy.shell import Line
 from kschedx.model.repository.workstation import Workstation
 
@@ -63,7 +63,7 @@ class HelmReader:
             yield Command(**common_fields, without_effect="it is a dry run")
         else:
             self._refuse_variables(call)
-            timeout = seconds_in(call.text("timeout", _DEFAULT_TIMEOUT), "--timeout")
+            timeout = parse_seconds(call.text("timeout", _DEFAULT_TIMEOUT), "--timeout")
             renderer = self._renderer(line.words, line.stdin)
             # Only `helm uninstall` takes several releases.
             releases = call.arguments if call.verb == "uninstall" else call.arguments[:1]
@@ -96,12 +96,12 @@ class HelmReader:
             call = replace(call, arguments=(call.arguments[0], chart), flags=flags)
         return ChartRenderer(call, stdin, self._workstation)
 
-    def _read_history(self, release: ReleaseName) -> History | None:
+    def _read_history(self, release: ReleaseName) -> ReleaseHistory | None:
         """Return the revisions of an installed release; None if there is no live cluster to ask."""
         if self._workstation.cluster_options is None:
             return None
         statuses = self._workstation.history(release.namespace, release.name)
-        return History(
+        return ReleaseHistory(
             {
                 number: (InstalledRevision(release, number, self._workstation), status)
                 for number, status in statuses.items()

@@ -18,11 +18,11 @@ from kschedx.model.ecosystem.deploy_tools import (
     RELEASE_NAMESPACE,
     release_of,
 )
-from kschedx.model.snapshot.kinds import APPLIED
+from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot
 
-IN_RELEASES: Final[tuple[type[Object], ...]] = (
-    *APPLIED,
+KINDS_IN_RELEASES: Final[tuple[type[Object], ...]] = (
+    *APPLIED_WORKLOADS,
     CronJob,
     HorizontalPodAutoscaler,
     PersistentVolumeClaim,
@@ -35,7 +35,7 @@ IN_RELEASES: Final[tuple[type[Object], ...]] = (
 
 Other kinds are skipped, because a controller may have copied the release's name onto them.
 """
-UNSEEN_IN_RELEASES: Final = (
+UNSEEN_KINDS_NOTE: Final = (
     "whether Helm deletes ConfigMaps, Secrets, rights or custom resources is not known"
 )
 """The note for the user on the kinds of a release that a snapshot does not show."""
@@ -46,7 +46,7 @@ def objects_of_release(cluster: Snapshot, namespace: str, name: str) -> Iterator
 
     An object with a controller is skipped, because Helm has not created it.
     """
-    kinds: tuple[type[Object], ...] = (*IN_RELEASES, Namespace)
+    kinds: tuple[type[Object], ...] = (*KINDS_IN_RELEASES, Namespace)
     stored = (item for kind in kinds for item in cluster.all(kind).values())
     return (
         item

@@ -20,15 +20,20 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.changes.deploy.errors import UndecidedError
 from kschedx.changes.deploy.helm.flags import pulling_options, setting_options, with_flags
-from kschedx.changes.deploy.helm.preflight import UNKNOWN_KIND, UnknownKindError
+from kschedx.changes.deploy.helm.preflight import UNKNOWN_KIND_PATTERN, UnknownKindError
 from kschedx.changes.deploy.helm.revisions import (
-    Content,
     InstalledRevision,
     ReleaseName,
     ReleaseRevision,
     RenderedRevision,
+    RevisionContent,
 )
-from kschedx.changes.deploy.helm.values import Values, coalesced, leaves, printed_values
+from kschedx.changes.deploy.helm.values import (
+    ValueSources,
+    coalesced,
+    leaves,
+    values_as_parsed_by_helm,
+)
 from kschedx.changes.deploy.kubectl.flags import KubectlCall
 from kschedx.changes.verdicts.risk import DoubtCode
 from kschedx.model.api.release import Release
@@ -37,7 +42,7 @@ from kschedx.model.repository.builds import Name, as_json, first_mapping
 from kschedx.model.repository.charts import Chart
 from kschedx.model.repository.helm import HelmBuild
 from kschedx.model.repository.problems import RenderError
-from kschedx.model.repository.programs import ProgramError, find_program, stopped_by_signals
+from kschedx.model.repository.programs import ProgramError, cleanup_on_signals, find_program
 from kschedx.model.repository.tree import File
 from kschedx.model.repository.workstation import Workstation
 from kschedx.model.snapshot.files.unrendered import CHART
@@ -96,7 +101,7 @@ class ChartRenderer(Record, dict=True):
         key = release, number, as_json(reused)
         if key not in self._results:
             try:
-                with stopped_by_signals():
+                with cleanup_on_signals():
                     self._results[key] = self._render(release, number, base, reused, server)
             except (RefusedError, UndecidedError) as error:
                 self._results[key] = error
@@ -106,7 +111,7 @@ class ChartRenderer(Record, dict=True):
         return result
 
     @cached_property
-    def _stated_values(self) -> Values:
+    def _stated_values(self) -> ValueSources:
         """The values that the command itself states."""
         options = setting_options(self.call)
         texts = []
@@ -115,7 +120,7 @@ class ChartRenderer(Record, dict=True):
             options.append(f"--set-file={key}={self.workstation.absolute(path)}")
             texts.append(self.workstation.file(path).content.decode(errors="replace").strip())
         files = tuple(map(self._read_values_file, self._flag_values("values")))
-        return Values(files=files, options=tuple(options), texts=tuple(texts))
+        return ValueSources(files=files, options=tuple(options), texts=tuple(texts))
 
     def _flag_values(self, flag: str) -> list[str]:
         """Return the values of a flag that may be repeated, and may have a comma-separated list."""
@@ -186,10 +191,10 @@ class ChartRenderer(Record, dict=True):
             # their large numbers into floats. But a null, which the merge applies already, must not
             # remove a value a second time. In that case, they are only kept for masking secrets.
             if None in leaves(own_values):
-                values = Values(texts=tuple(values.secrets()))
+                values = ValueSources(texts=tuple(values.secrets()))
             merged = as_json(reduce(coalesced, reused, own_values))
             has_old_defaults = len(reused) > 1
-            values = replace(values, stored=merged, has_defaults=not has_old_defaults)
+            values = replace(values, reused_json=merged, has_defaults=not has_old_defaults)
         build = _with_values(build, values, base)
         given = partial(self.given_values, release, base, server)
         return self._run_helm_template(
@@ -225,7 +230,9 @@ class ChartRenderer(Record, dict=True):
             build = _with_values(self._build(release, 1, server), self._stated_values, None)
             offline = replace(build, cluster_options=())
             downloads = self.workstation.downloads
-            self._own_values[release] = printed_values(offline, downloads, with_chart=False)
+            self._own_values[release] = values_as_parsed_by_helm(
+                offline, downloads, with_chart=False
+            )
         return self._own_values[release]
 
     @property
@@ -259,7 +266,9 @@ class ChartRenderer(Record, dict=True):
         except RenderError as error:
             if not isinstance(error.__cause__, ProgramError):  # it is not helm that has failed
                 raise
-            if build.cluster_options and (match := UNKNOWN_KIND.search(str(error.__cause__))):
+            if build.cluster_options and (
+                match := UNKNOWN_KIND_PATTERN.search(str(error.__cause__))
+            ):
                 if base is not None:
                     raise UnknownKindError(match[1], match[2]) from None
                 # An install may define the kind itself, so render without asking the cluster.
@@ -277,9 +286,13 @@ class ChartRenderer(Record, dict=True):
             raise RefusedError(problem) from None
         return RenderedRevision(
             release,
-            Content(release, [item.value for item in items]),
+            RevisionContent(release, [item.value for item in items]),
             given,
-            cache(partial(printed_values, build, self.workstation.downloads, with_chart=True)),
+            cache(
+                partial(
+                    values_as_parsed_by_helm, build, self.workstation.downloads, with_chart=True
+                )
+            ),
             doubts=(_NEEDS_CLUSTER,) if lookup_is_blind else (),
             has_crds=any(map(_MAY_HOLD_CRDS.search, build.chart.files)),
         )
@@ -289,13 +302,13 @@ def _calls_lookup(chart: Chart) -> bool:
     return any(_LOOKUP.search(file.content) for file in chart.files.values())
 
 
-def _with_values(build: HelmBuild, values: Values, base: ReleaseRevision | None) -> HelmBuild:
+def _with_values(build: HelmBuild, values: ValueSources, base: ReleaseRevision | None) -> HelmBuild:
     return replace(
         build,
         values=values.files,
         options=(*values.options, *_upgrade_options(base)),
         has_defaults=values.has_defaults,
-        reused_values=values.stored,
+        reused_values=values.reused_json,
         secrets=frozenset(values.secrets()),
     )
 

@@ -12,7 +12,7 @@ from typing import Any, Final
 
 from kschedx.base.record import Record, cached_property
 from kschedx.changes.deploy.errors import UndecidedError
-from kschedx.changes.deploy.selection import named_in
+from kschedx.changes.deploy.selection import objects_in_document
 from kschedx.changes.verdicts.risk import DoubtCode
 from kschedx.model.api.meta import Object
 from kschedx.model.cluster.references import ObjectName
@@ -28,7 +28,7 @@ from kschedx.model.snapshot.files.hooks import HookRules
 from kschedx.model.snapshot.kinds import Kind
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.documents import metadata_of
-from kschedx.replay.apiserver.named import Named
+from kschedx.replay.apiserver.named import RequestedObject
 
 DEPLOYED: Final = "deployed"
 FAILED: Final = "failed"
@@ -47,42 +47,42 @@ class ReleaseName(Record):
         return f"release {self.namespace}/{self.name}"
 
 
-class Content(Record, dict=True):
+class RevisionContent(Record, dict=True):
     """The manifests of a revision: its ordinary objects and its hooks."""
 
     release: ReleaseName
     documents: Sequence[dict[str, Any]]
 
     @cached_property
-    def objects(self) -> dict[ObjectName, Named]:
+    def objects(self) -> dict[ObjectName, RequestedObject]:
         """The objects that are not hooks, with the label and the annotations that Helm adds."""
-        objects: dict[ObjectName, Named] = {}
+        objects: dict[ObjectName, RequestedObject] = {}
         for document in self.documents:
             if HELM_HOOKS.events(metadata_of(document)):
                 continue
-            for named in named_in(self._with_helm_metadata(document)):
+            for named in objects_in_document(self._with_helm_metadata(document)):
                 objects[self.name_of(named)] = named
         return objects
 
     @cached_property
-    def all(self) -> dict[ObjectName, Any]:
+    def all_manifests(self) -> dict[ObjectName, Any]:
         """The manifests of the objects and of the hooks, as the chart renders them."""
         return {
             self.name_of(named): document
             for document in self.documents
-            for named in named_in(document)
+            for named in objects_in_document(document)
         }
 
-    def name_of(self, named: Named) -> ObjectName:
+    def name_of(self, named: RequestedObject) -> ObjectName:
         """Return an object's full name. Its namespace defaults to that of the release."""
-        return named.in_namespace(self.release.namespace).address
+        return named.in_namespace(self.release.namespace).object_name
 
-    def hooks(self, event: str) -> list[Named]:
+    def hooks(self, event: str) -> list[RequestedObject]:
         """Return the hooks of an event such as "pre-upgrade", in the order that Helm runs them."""
-        hooks: list[Named] = []
+        hooks: list[RequestedObject] = []
         for document in self.documents:
             if event in HELM_HOOKS.events(metadata_of(document)):
-                hooks.extend(named_in(document))
+                hooks.extend(objects_in_document(document))
         return sorted(
             hooks, key=lambda hook: (HELM_HOOKS.order(metadata_of(hook.manifest)), hook.name)
         )
@@ -98,7 +98,7 @@ class Content(Record, dict=True):
 HELM_HOOKS: Final = HookRules(HELM)
 
 
-def stored_object(named: Named, name: ObjectName, snapshot: Snapshot) -> Object | None:
+def stored_object(named: RequestedObject, name: ObjectName, snapshot: Snapshot) -> Object | None:
     """Return a revision's object as the cluster has it; None if the snapshot lacks it."""
     if not isinstance(kind := named.kind, Kind):
         return None
@@ -111,7 +111,7 @@ class ReleaseRevision(Record, dict=True):
     release: ReleaseName
 
     @property
-    def content(self) -> Content | None:
+    def content(self) -> RevisionContent | None:
         """The revision's manifests; None if they are not known."""
         return None
 
@@ -121,14 +121,14 @@ class ReleaseRevision(Record, dict=True):
         return None
 
     @property
-    def live(self) -> dict[ObjectName, Named]:
+    def live_objects(self) -> dict[ObjectName, RequestedObject]:
         """The revision's objects as the live cluster has them, with their field managers.
 
         Only Helm 4 shows them. Otherwise the result is empty.
         """
         return {}
 
-    def hooks(self, event: str) -> list[Named]:
+    def hooks(self, event: str) -> list[RequestedObject]:
         return self.content.hooks(event) if self.content else []
 
     def values(self, *, with_defaults: bool) -> dict[str, Any]:
@@ -149,24 +149,26 @@ class InstalledRevision(ReleaseRevision, dict=True):
     workstation: Workstation
 
     @cached_property
-    def content(self) -> Content:
+    def content(self) -> RevisionContent:
         release_and_hooks = self._status, *mappings_in_list(self._status.get("hooks"))
         text = "\n---\n".join(entry.get("manifest", "") for entry in release_and_hooks).encode()
-        return Content(self.release, [item.value for item in items_in(text, str(self.release))])
+        return RevisionContent(
+            self.release, [item.value for item in items_in(text, str(self.release))]
+        )
 
     @property
     def is_server_side(self) -> bool:
         return self._status.get("apply_method") == "ssa"
 
     @cached_property
-    def live(self) -> dict[ObjectName, Named]:
+    def live_objects(self) -> dict[ObjectName, RequestedObject]:
         by_kind = mapping_or_empty(value_at(self._status, "info.resources"))
         documents: list[dict[str, Any]] = []
         for kind, items in by_kind.items():
             # Helm also lists the pods of the release's workloads, as "v1/Pod(related)".
             if not kind.endswith("(related)"):
                 documents.extend(mappings_in_list(items))
-        return Content(self.release, documents).objects
+        return RevisionContent(self.release, documents).objects
 
     def values(self, *, with_defaults: bool) -> dict[str, Any]:
         if with_defaults:
@@ -179,7 +181,7 @@ class InstalledRevision(ReleaseRevision, dict=True):
         return mapping_or_empty(self._ask_helm("status"))
 
     def _ask_helm(self, *command: str) -> Any:
-        return self.workstation.stored(
+        return self.workstation.read_revision(
             self.release.namespace, self.release.name, self.number, *command
         )
 
@@ -187,10 +189,10 @@ class InstalledRevision(ReleaseRevision, dict=True):
 class RenderedRevision(ReleaseRevision, dict=True):
     """A revision that a command of the script makes."""
 
-    rendered: Content
-    given: Callable[[], dict[str, Any]]
+    rendered: RevisionContent
+    read_given_values: Callable[[], dict[str, Any]]
     """A function that returns the user's values. It starts helm, and few scripts need it."""
-    computed: Callable[[], dict[str, Any]]
+    read_all_values: Callable[[], dict[str, Any]]
     """A function that returns the user's values on top of the chart's defaults. It starts helm."""
     doubts: tuple[str, ...] = ()
     """Clauses on why the real command may render something else."""
@@ -203,23 +205,23 @@ class RenderedRevision(ReleaseRevision, dict=True):
         return self.server_side
 
     @property
-    def content(self) -> Content:
+    def content(self) -> RevisionContent:
         return self.rendered
 
     def values(self, *, with_defaults: bool) -> dict[str, Any]:
-        return self.computed() if with_defaults else self.given()
+        return self.read_all_values() if with_defaults else self.read_given_values()
 
 
-class History(Record):
+class ReleaseHistory(Record):
     """The revisions of a release. The commands of one simulation change them."""
 
     revisions: dict[int, tuple[ReleaseRevision, str]]
     """Each revision with its status, such as "deployed", by its number."""
-    is_whole: bool = True
+    is_complete: bool = True
     """False for a snapshot, which shows neither the numbers nor the earlier revisions."""
 
     @property
-    def last(self) -> int:
+    def last_number(self) -> int:
         """The number of the newest revision; 0 if there is none."""
         return max(self.revisions, default=0)
 
@@ -228,16 +230,16 @@ class History(Record):
         """The status of the newest revision; "uninstalled" if there is none."""
         if not self.revisions:
             return UNINSTALLED
-        _, status = self.revisions[self.last]
+        _, status = self.revisions[self.last_number]
         return status
 
     @property
     def newest(self) -> ReleaseRevision:
-        revision, _ = self.revisions[self.last]
+        revision, _ = self.revisions[self.last_number]
         return revision
 
     @property
-    def deployed(self) -> ReleaseRevision | None:
+    def last_successful(self) -> ReleaseRevision | None:
         """The last revision that has succeeded; None if none has."""
         for number in sorted(self.revisions, reverse=True):
             revision, status = self.revisions[number]
@@ -246,13 +248,13 @@ class History(Record):
         return None
 
     @property
-    def good_numbers(self) -> tuple[int, ...]:
+    def successful_numbers(self) -> tuple[int, ...]:
         """The numbers of the revisions that have succeeded; empty if the numbers are not known."""
-        if not self.is_whole:
+        if not self.is_complete:
             return ()
         return tuple(
             number for number, (_, status) in self.revisions.items() if status in _SUCCESS_STATUSES
         )
 
     def add(self, revision: ReleaseRevision, status: str) -> None:
-        self.revisions[self.last + 1] = revision, status
+        self.revisions[self.last_number + 1] = revision, status

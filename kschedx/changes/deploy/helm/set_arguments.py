@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator
 from typing import Any, Final
 
 from kschedx.model.cluster.printed_commands import compact_json
-from kschedx.model.repository.plain_values import ABSENT, format_scalar, value_in, with_part
+from kschedx.model.repository.plain_values import ABSENT, format_scalar, value_in, with_value_at
 from kschedx.model.snapshot.files.field_path import Address
 
 Arguments = tuple[str, ...]
@@ -54,7 +54,7 @@ def ways_to_set(key: Address, value: Any, values: Any, may_print: MayPrint) -> I
 
     # Helm does not merge lists. So for a key within a list, --set-json sets that whole list.
     json_key = _key_of_outermost_list(key)
-    json_value = _none_if_absent(value_in(with_part(values, key, value), json_key))
+    json_value = _none_if_absent(value_in(with_value_at(values, key, value), json_key))
     as_json: Arguments = "--set-json", f"{key_text(json_key)}={compact_json(json_value)}"
     at_once = [as_json] if may_print(json_key, json_value) else []
 

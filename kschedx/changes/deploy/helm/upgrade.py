@@ -26,7 +26,7 @@ from kschedx.changes.deploy.helm.set_arguments import (
 )
 from kschedx.model.api.release import Release
 from kschedx.model.cluster.references import ObjectName
-from kschedx.model.repository.chart_keys import likely_keys, offered_field
+from kschedx.model.repository.chart_keys import configurable_field, likely_keys
 from kschedx.model.repository.plain_values import (
     ABSENT,
     NewValue,
@@ -64,11 +64,13 @@ class Upgrade(Record, dict=True):
         """Return the objects and hooks as rendered with these further arguments; empty on error."""
         with suppress(*_RENDERING_ERRORS):
             renderer = self.renderer.with_arguments(arguments)
-            return renderer.revision(self.release, self.number, self.base, self.server).content.all
+            return renderer.revision(
+                self.release, self.number, self.base, self.server
+            ).content.all_manifests
         return {}
 
     @cached_property
-    def given(self) -> dict[str, Any]:
+    def given_values(self) -> dict[str, Any]:
         """The values that the command states or reuses; empty if they cannot be read."""
         with suppress(*_RENDERING_ERRORS):
             return self.renderer.given_values(self.release, self.base, self.server)
@@ -76,11 +78,11 @@ class Upgrade(Record, dict=True):
 
     @cached_property
     def values(self) -> dict[str, Any]:
-        """The command's values on top of the chart's defaults, or only `given` on an error."""
+        """The command's values over the chart's defaults, or only `given_values` on an error."""
         with suppress(*_RENDERING_ERRORS):
             new = self.renderer.revision(self.release, self.number, self.base, self.server)
             return new.values(with_defaults=True)
-        return self.given
+        return self.given_values
 
     @cached_property
     def earlier_values(self) -> list[NewValue]:
@@ -90,7 +92,7 @@ class Upgrade(Record, dict=True):
         with suppress(*_RENDERING_ERRORS):
             old_given = self.base.values(with_defaults=False)
             old_values = self.base.values(with_defaults=True)
-            changed_keys = [key for key, _ in differences(self.given, old_given)]
+            changed_keys = [key for key, _ in differences(self.given_values, old_given)]
             settings: list[NewValue] = []
             for key in changed_keys:
                 settings.extend(_settings_to_revert(key, self.values, old_values))
@@ -143,7 +145,7 @@ class Upgrade(Record, dict=True):
         wanted = value_in(goal, address)
         is_scalar = list(scalar_addresses(current)) == [()]
         if is_scalar:
-            sources = [self.given]
+            sources = [self.given_values]
             if wanted is not ABSENT:
                 sources.append(self.values)
             for values in sources:
@@ -151,7 +153,7 @@ class Upgrade(Record, dict=True):
                     yield key, wanted
         # Charts usually let their values set some fields as a whole, such as `resources`. Such a
         # value replaces the chart's defaults and presets, so the whole field is written.
-        if field := offered_field(address):
+        if field := configurable_field(address):
             for key in likely_keys(self.values, manifest, field, f"{name.name} {name.kind}"):
                 yield key, value_in(goal, field)
 
@@ -166,7 +168,7 @@ class Upgrade(Record, dict=True):
             if format_scalar(value_in(values, key)) == format_scalar(scalar)
         ]
         # Among a chart's many defaults, an equal value may be chance, so the name must match too.
-        if values is not self.given:
+        if values is not self.given_values:
             keys = [key for key in keys if key[-1] == address[-1]]
         return sorted(keys, key=lambda key: key[-1] != address[-1])
 

@@ -29,13 +29,13 @@ _PRINTING_TEMPLATE: Final = {
 _EMPTY_CHART: Final = {"Chart.yaml": File(b"{apiVersion: v2, name: values, version: 1.0.0}")}
 
 
-class Values(Record):
-    """The sources of a revision's values. Files override `stored`, and options override both."""
+class ValueSources(Record):
+    """A revision's value sources. Files override `reused_json`, and options override both."""
 
-    stored: bytes = b""
+    reused_json: bytes = b""
     """The reused values, merged with the command's own, as JSON; empty if none are reused."""
     has_defaults: bool = True
-    """Whether the chart's defaults apply. They do not if `stored` has those of the old chart."""
+    """Whether the chart's defaults apply. They do not if `reused_json` has the old chart's."""
     files: tuple[File, ...] = ()
     options: tuple[str, ...] = ()
     """Options such as "--set=a=1,b=2"."""
@@ -52,7 +52,7 @@ class Values(Record):
             yield from (part.split("=", 1)[-1] for part in assignments.split(","))
             yield from re.findall(r'"([^"]*)"', assignments)  # the strings of --set-json
         layers = (first_mapping(file, file.origin or "values") for file in self.files)
-        for leaf in leaves([json.loads(self.stored or b"null"), *layers]):
+        for leaf in leaves([json.loads(self.reused_json or b"null"), *layers]):
             if not isinstance(leaf, bool | None):
                 yield str(leaf)
 
@@ -83,7 +83,9 @@ def coalesced(new: dict[str, Any], old: dict[str, Any]) -> dict[str, Any]:
     return merged
 
 
-def printed_values(build: HelmBuild, downloads: Downloads, *, with_chart: bool) -> dict[str, Any]:
+def values_as_parsed_by_helm(
+    build: HelmBuild, downloads: Downloads, *, with_chart: bool
+) -> dict[str, Any]:
     """Run helm, and return the values of `build` as Helm parses them.
 
     With `with_chart`, they include the chart's defaults. Otherwise an empty chart is rendered.

@@ -15,7 +15,7 @@ from kschedx.changes.deploy.kubectl.flags import (
     READING_VERBS,
     flag_names,
     parse_call,
-    shown,
+    safe_to_show,
     verb_of,
 )
 from kschedx.changes.deploy.shell.programs import kubectl_arguments, program_of
@@ -68,7 +68,7 @@ def default_flags(words: Sequence[str], read_defaults: ReadDefaults) -> DefaultF
 
     # The values are left out of the messages, because they may be secrets.
     flags_to_note = [f"--{name}" for name in names if name in readable and name != "output"]
-    unreadable = [shown(f"--{name}") for name in names if name not in readable]
+    unreadable = [safe_to_show(f"--{name}") for name in names if name not in readable]
     note = f"{call.name} takes {join_names(flags_to_note)} from your kuberc"
     doubt = f"{call.name} takes {join_names(unreadable)} from your kuberc, which is not simulated"
     return DefaultFlags(

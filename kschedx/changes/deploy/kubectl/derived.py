@@ -26,7 +26,7 @@ from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import BY_TYPE, Kind
 from kschedx.replay.apiserver.documents import pod_spec_in
 from kschedx.replay.apiserver.errors import RefusedError
-from kschedx.replay.apiserver.named import Named, kind_in
+from kschedx.replay.apiserver.named import RequestedObject, kind_of_manifest
 
 Derive = Callable[[Object, ScriptServer], Value]
 """A function that returns the new manifest for an existing object.
@@ -51,14 +51,16 @@ class CreateFrom(WriteManifests, kw_only=True):
     derive: Derive
     mode: str = "create"
 
-    def _send_object(self, named: Named, server: ScriptServer, request: Request) -> None:
+    def _send_object(self, named: RequestedObject, server: ScriptServer, request: Request) -> None:
         if not (isinstance(named.kind, Kind) and named.type):
             raise UndecidedError(f"no {named.kind.name} was read", DoubtCode.NOT_READ)
         for item in self._find(named, named.kind, server):
             manifest = self.derive(item, server)
-            kind = kind_in(manifest["apiVersion"], manifest["kind"])
+            kind = kind_of_manifest(manifest["apiVersion"], manifest["kind"])
             name = manifest["metadata"]["name"]
-            super()._send_object(Named(kind, name, item.namespace, manifest), server, request)
+            super()._send_object(
+                RequestedObject(kind, name, item.namespace, manifest), server, request
+            )
 
 
 def job_from_cron_job(call: KubectlCall) -> Derive:
@@ -74,7 +76,7 @@ def job_from_cron_job(call: KubectlCall) -> Derive:
     return derive
 
 
-def autoscaler(call: KubectlCall) -> Derive:
+def parse_autoscale(call: KubectlCall) -> Derive:
     """Return the function that builds the HorizontalPodAutoscaler of `kubectl autoscale`.
 
     Its metrics are left out, because the load is not simulated.
@@ -100,7 +102,7 @@ def autoscaler(call: KubectlCall) -> Derive:
     return derive
 
 
-def service(call: KubectlCall) -> Derive:
+def parse_expose(call: KubectlCall) -> Derive:
     """Return the function that builds the Service of `kubectl expose`."""
 
     def derive(item: Object, server: ScriptServer) -> Value:

@@ -15,7 +15,7 @@ from typing import Any, Final
 from kschedx.changes.deploy.errors import UndecidedError, UnreadableError
 from kschedx.changes.deploy.kubectl.flags import KubectlCall
 from kschedx.changes.verdicts.risk import DoubtCode
-from kschedx.model.api.label_syntax import is_label, label_key_error
+from kschedx.model.api.label_syntax import is_valid_label, label_key_error
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import NO_EXECUTE, NO_SCHEDULE, PREFER_NO_SCHEDULE, Node
 from kschedx.model.api.quantity import is_quantity
@@ -24,7 +24,7 @@ from kschedx.model.api.workloads.workload import RESTART_ANNOTATION, Scalable, W
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.admission.stored_template import changed_fields
 from kschedx.model.snapshot.custom_resources import value_at
-from kschedx.model.snapshot.files.convert import is_read
+from kschedx.model.snapshot.files.convert import type_has_field
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.replay.apiserver.documents import containers_in, pod_spec_in
 from kschedx.replay.apiserver.errors import RefusedError
@@ -44,7 +44,7 @@ It gets a copy of the object as such values, which it may change, the typed obje
 server. It raises RefusedError if kubectl would fail, and UndecidedError if the input lacks what it
 needs.
 """
-Edited = tuple[Edit, Sequence[str]]
+ParsedEdit = tuple[Edit, Sequence[str]]
 """A parsed command: its edit, and the arguments that name the objects to edit."""
 
 _KINDS_WITH_REVISIONS: Final = ("DaemonSet", "Deployment", "StatefulSet")
@@ -90,7 +90,7 @@ def _parse_assignments(pairs: Sequence[str]) -> dict[str, str | None]:
     return values
 
 
-def scale(call: KubectlCall) -> Edited:
+def scale(call: KubectlCall) -> ParsedEdit:
     """Read `kubectl scale`."""
     replicas = call.number("replicas", -1)
     expected = call.number("current-replicas", -1)  # -1 means that any number will do
@@ -107,7 +107,7 @@ def scale(call: KubectlCall) -> Edited:
     return edit, call.arguments
 
 
-def mark(call: KubectlCall) -> Edited:
+def label_or_annotate(call: KubectlCall) -> ParsedEdit:
     """Read `kubectl label` or `kubectl annotate`."""
     objects, pairs = _split_objects_and_pairs(call)
     values = _parse_assignments(pairs)
@@ -126,13 +126,13 @@ def mark(call: KubectlCall) -> Edited:
     return edit, objects
 
 
-def marked_keys(call: KubectlCall) -> list[str]:
+def label_or_annotation_keys(call: KubectlCall) -> list[str]:
     """Return the keys that `kubectl label` or `kubectl annotate` writes or removes."""
     _, pairs = _split_objects_and_pairs(call)
     return list(_parse_assignments(pairs))
 
 
-def cordon(call: KubectlCall) -> Edited:
+def cordon(call: KubectlCall) -> ParsedEdit:
     """Read `kubectl cordon` or `kubectl uncordon`."""
 
     def edit(document: Value, item: Object, server: Server) -> Any:
@@ -140,16 +140,16 @@ def cordon(call: KubectlCall) -> Edited:
             raise _refusal(item, "is no node")
         return _merge_into({"spec": {"unschedulable": call.verb != "uncordon"}}, document)
 
-    return edit, node_words(call)
+    return edit, node_arguments(call)
 
 
-def node_words(call: KubectlCall) -> Sequence[str]:
+def node_arguments(call: KubectlCall) -> Sequence[str]:
     """Return the arguments of `cordon`, `uncordon` or `drain`, with the implied kind "nodes"."""
     words = call.arguments
     return words if any("/" in word for word in words) else ("nodes", *words)
 
 
-def taint(call: KubectlCall) -> Edited:
+def taint(call: KubectlCall) -> ParsedEdit:
     """Read `kubectl taint`."""
     is_taint = ["=" in word or ":" in word or word.endswith("-") for word in call.arguments]
     if not any(is_taint):
@@ -195,7 +195,7 @@ def _parse_taint(word: str) -> Value:
     pair, _, effect = word.removesuffix("-").partition(":")
     key, equals, value = pair.partition("=")
     is_any_effect = word.endswith("-") and ":" not in word and not equals
-    if not is_label(key, value) or not (effect in _TAINT_EFFECTS or is_any_effect):
+    if not is_valid_label(key, value) or not (effect in _TAINT_EFFECTS or is_any_effect):
         raise UnreadableError(
             f"write a taint as KEY=VALUE:EFFECT, with one of {', '.join(_TAINT_EFFECTS)}"
         )
@@ -207,7 +207,7 @@ def _refers_to(stated: Value, stored: Value) -> bool:
     return stated["key"] == stored.get("key") and stated["effect"] in ("", stored.get("effect"))
 
 
-def patch(call: KubectlCall, body: Any) -> Edited:
+def patch(call: KubectlCall, body: Any) -> ParsedEdit:
     """Read `kubectl patch`, whose parsed patch is `body`."""
     patch_type = call.text("type", "strategic").lower()
     if patch_type not in _PATCH_TYPES:
@@ -226,7 +226,7 @@ def patch(call: KubectlCall, body: Any) -> Edited:
             return _merge_into(body, document)
         except PatchError as error:
             # The real object may have the field, if it is one that the input leaves out.
-            if not (server.is_whole(item) or is_read(type(item), error.pointer)):
+            if not (server.is_whole(item) or type_has_field(type(item), error.pointer)):
                 why = f"{error.pointer} of {ObjectName.of(item)} was not read"
                 raise UndecidedError(why, DoubtCode.NOT_READ) from None
             raise _refusal(item, f"cannot be patched: {error}") from None
@@ -247,7 +247,7 @@ def _matching_containers(document: Value, item: Object, pattern: str) -> list[Va
     return matching
 
 
-def set_image(call: KubectlCall) -> Edited:
+def set_image(call: KubectlCall) -> ParsedEdit:
     """Read `kubectl set image`."""
     objects, pairs = _split_objects_and_pairs(call)
     images = _parse_assignments(pairs)
@@ -275,7 +275,7 @@ def amounts_in(call: KubectlCall, flag: str) -> dict[str, str]:
     return amounts
 
 
-def set_resources(call: KubectlCall) -> Edited:
+def set_resources(call: KubectlCall) -> ParsedEdit:
     """Read `kubectl set resources`."""
     resources = {}
     for field in ("requests", "limits"):
@@ -292,7 +292,7 @@ def set_resources(call: KubectlCall) -> Edited:
     return edit, call.arguments
 
 
-def set_env(call: KubectlCall) -> Edited:
+def set_env(call: KubectlCall) -> ParsedEdit:
     """Read `kubectl set env`."""
     objects, pairs = _split_objects_and_pairs(call)
     values = _parse_assignments((*call.flags.get("env", ()), *pairs))
@@ -321,7 +321,7 @@ def _with_variables(stored: Sequence[Any], values: Mapping[str, str | None]) -> 
     return list(by_name.values())
 
 
-def set_service_account(call: KubectlCall) -> Edited:
+def set_service_account(call: KubectlCall) -> ParsedEdit:
     """Read `kubectl set serviceaccount`."""
     if not call.arguments:
         raise UnreadableError("kubectl set serviceaccount needs the name of one")
@@ -346,7 +346,7 @@ def _require_rollout_support(
     return item
 
 
-def restart(call: KubectlCall) -> Edited:
+def restart(call: KubectlCall) -> ParsedEdit:
     """Read `kubectl rollout restart`."""
 
     def edit(document: Value, item: Object, server: Server) -> Any:
@@ -363,7 +363,7 @@ def _with_restart_annotation(document: Value, value: str) -> Any:
     return _merge_into({"spec": {"template": template}}, document)
 
 
-def pause(call: KubectlCall) -> Edited:
+def pause(call: KubectlCall) -> ParsedEdit:
     """Read `kubectl rollout pause` or `kubectl rollout resume`."""
     pauses = call.verb == "rollout pause"
 
@@ -377,12 +377,12 @@ def pause(call: KubectlCall) -> Edited:
     return edit, call.arguments
 
 
-def undo(call: KubectlCall) -> Edited:
+def undo(call: KubectlCall) -> ParsedEdit:
     """Read `kubectl rollout undo`."""
     requested = call.number("to-revision", 0)
 
     def edit(document: Value, item: Object, server: Server) -> Any:
-        templates = server.revisions.of(
+        templates = server.revisions.templates_by_revision(
             _require_rollout_support(item, call.verb)
         )  # by revision number
         previous = max(sorted(templates)[:-1], default=-1)

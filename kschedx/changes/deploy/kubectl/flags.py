@@ -66,7 +66,7 @@ _STRICT_VERBS: Final = {
     "wait": f"output,o= {_SELECTING_MANY} for= timeout=",
 }
 """The verbs that are parsed strictly, each with all the flags that it may have."""
-VERBS: Final = tuple(_STRICT_VERBS)
+STRICTLY_PARSED_VERBS: Final = tuple(_STRICT_VERBS)
 _UNREAD_KINDS: Final = "clusterrole clusterrolebinding configmap ingress role rolebinding secret"
 """The kinds for `kubectl create` of which little more than the name and the keys matter."""
 READING_VERBS: Final = (
@@ -148,7 +148,7 @@ class KubectlCall(Record):
         return int(text)
 
 
-def shown(word: str) -> str:
+def safe_to_show(word: str) -> str:
     """Return a word for an error message, or "this word" if it may be a secret.
 
     Only a word that looks like the name of a program, a verb or a flag is shown.
@@ -159,7 +159,7 @@ def shown(word: str) -> str:
 def parse_call(words: Sequence[str]) -> KubectlCall:
     """Parse the words after "kubectl". Raises UnreadableError."""
     verb, words_in_verb = _find_verb(leading_arguments(words))
-    flags = flags_in(words, _flags_of(verb), strict=verb in _STRICT_VERBS)
+    flags = parse_flags(words, _flags_of(verb), strict=verb in _STRICT_VERBS)
     arguments = flags.pop("", ())[words_in_verb:]
     return KubectlCall(verb, arguments, flags)
 
@@ -185,7 +185,7 @@ def leading_arguments(words: Sequence[str]) -> list[str]:
     return arguments[:2]
 
 
-def flags_in(words: Sequence[str], known: str, *, strict: bool) -> dict[str, tuple[str, ...]]:
+def parse_flags(words: Sequence[str], known: str, *, strict: bool) -> dict[str, tuple[str, ...]]:
     """Return the values of each flag by its long name, and all other words under the key "".
 
     `known` lists the flags in the notation of `GLOBAL_FLAGS`. Any other flag raises UnreadableError
@@ -215,7 +215,7 @@ def _find_verb(leading: Sequence[str]) -> tuple[str, int]:
         return first_word, 1
 
     has_subcommands = any(known.startswith(f"{first_word} ") for known in verbs)
-    name = " ".join(map(shown, leading)) if has_subcommands else shown(first_word)
+    name = " ".join(map(safe_to_show, leading)) if has_subcommands else safe_to_show(first_word)
     hint = did_you_mean(closest_names(name, verbs, 1)) or "kschedx try -h lists the verbs"
     raise UnreadableError(f"kschedx cannot read kubectl {name}", hint)
 
@@ -257,7 +257,9 @@ def _split_flags(
             value = word[2:]
         if spelling not in known and strict:
             hint = _HINTS.get(spelling) or did_you_mean(closest_names(spelling, known, 1)) or None
-            raise UnreadableError(f"kschedx cannot read the flag {shown(spelling)} here", hint)
+            raise UnreadableError(
+                f"kschedx cannot read the flag {safe_to_show(spelling)} here", hint
+            )
         name, takes_value = known.get(spelling, ("unknown", False))
         if is_joined and not takes_value and spelling in known:
             remaining.append(f"-{value}")  # -Al is read as -A, and then as -l

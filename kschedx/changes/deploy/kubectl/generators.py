@@ -13,13 +13,13 @@ from typing import Final
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.changes.deploy.errors import UnreadableError
 from kschedx.changes.deploy.kubectl.edits import amounts_in
-from kschedx.changes.deploy.kubectl.flags import VERBS, KubectlCall
+from kschedx.changes.deploy.kubectl.flags import STRICTLY_PARSED_VERBS, KubectlCall
 from kschedx.changes.deploy.selection import kind_named
-from kschedx.changes.deploy.write_manifests import IS_PARTIAL
+from kschedx.changes.deploy.write_manifests import PARTIAL_ANNOTATION
 from kschedx.model.api.schema import Value
 from kschedx.model.api.selectors import IN, parse_selector_text
 from kschedx.model.snapshot.kinds import parse_kind
-from kschedx.replay.apiserver.named import Named, OtherKind
+from kschedx.replay.apiserver.named import OtherKind, RequestedObject
 
 _NUMBER: Final = lazy_compile(r"-?[0-9]{1,10}")
 
@@ -32,12 +32,14 @@ _KEYS_OF_SECRETS: Final = {"tls": ("tls.crt", "tls.key"), "docker-registry": (".
 """The keys that kubectl gives a Secret, by the type in `kubectl create secret TYPE`."""
 
 
-def generated(call: KubectlCall) -> Named:
+def generate_object(call: KubectlCall) -> RequestedObject:
     """Return the object that a command such as `create priorityclass` creates, with its manifest.
 
     Raises UsageError.
     """
-    if call.verb not in VERBS:  # such as `create secret`, of whose flags only some are read
+    if (
+        call.verb not in STRICTLY_PARSED_VERBS
+    ):  # such as `create secret`, of whose flags only some are read
         return _partial_object(call)
     if call.verb == "create service":
         return _service(call)
@@ -51,12 +53,12 @@ def generated(call: KubectlCall) -> Named:
     fields = _FIELD_BUILDERS[subcommand](call, name) if subcommand in _FIELD_BUILDERS else {}
     metadata = {"name": name, **fields.pop("metadata", {})}
     manifest = {"apiVersion": kind.api_version, "kind": kind.kind, "metadata": metadata, **fields}
-    return Named(kind, name, manifest=manifest)
+    return RequestedObject(kind, name, manifest=manifest)
 
 
 def printed_manifest(call: KubectlCall) -> Value:
     """Return what `kubectl create KIND NAME --dry-run=client -o yaml` prints. Raises UsageError."""
-    named = generated(call)
+    named = generate_object(call)
     kind = named.kind
     version = f"{kind.group}/v1".lstrip("/") if isinstance(kind, OtherKind) else kind.api_version
     fields = {key: value for key, value in (named.manifest or {}).items() if value != {}}
@@ -66,7 +68,7 @@ def printed_manifest(call: KubectlCall) -> Value:
     return {"apiVersion": version, "kind": kind.name, **fields, "metadata": metadata}
 
 
-def _partial_object(call: KubectlCall) -> Named:
+def _partial_object(call: KubectlCall) -> RequestedObject:
     """Return an object of which only the name and the keys matter, such as a Secret."""
     kind = kind_named(call.verb.removeprefix("create "))
     arguments = list(call.arguments)
@@ -78,11 +80,13 @@ def _partial_object(call: KubectlCall) -> Named:
         raise UnreadableError(f"{call.name} needs a name")
     name = arguments[0]
     if kind.name.endswith("RoleBinding"):
-        return Named(kind, name, manifest=_binding(call, kind.name, name))
+        return RequestedObject(kind, name, manifest=_binding(call, kind.name, name))
 
     keys.extend(_keys_in_flags(call))
-    metadata = {"name": name, "annotations": {IS_PARTIAL: "true"}}
-    return Named(kind, name, manifest={"metadata": metadata, "data": dict.fromkeys(keys, "")})
+    metadata = {"name": name, "annotations": {PARTIAL_ANNOTATION: "true"}}
+    return RequestedObject(
+        kind, name, manifest={"metadata": metadata, "data": dict.fromkeys(keys, "")}
+    )
 
 
 def _keys_in_flags(call: KubectlCall) -> list[str]:
@@ -99,7 +103,7 @@ def _keys_in_flags(call: KubectlCall) -> list[str]:
     return keys
 
 
-def _service(call: KubectlCall) -> Named:
+def _service(call: KubectlCall) -> RequestedObject:
     """Return the Service of `kubectl create service TYPE NAME`, which selects app=NAME."""
     type_word, name = call.arguments if len(call.arguments) == 2 else ("", "")
     if type_word not in _SERVICE_TYPES or not name:
@@ -118,7 +122,7 @@ def _service(call: KubectlCall) -> Named:
         "metadata": {"name": name, "labels": {"app": name}},
         "spec": {key: value for key, value in spec.items() if value},
     }
-    return Named(parse_kind("service"), name, manifest=manifest)
+    return RequestedObject(parse_kind("service"), name, manifest=manifest)
 
 
 def _service_port(call: KubectlCall, pair: str) -> dict[str, object]:

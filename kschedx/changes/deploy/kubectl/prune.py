@@ -17,7 +17,7 @@ from kschedx.changes.deploy.commands import (
     Command,
     DeleteObjects,
     KnownResult,
-    Progress,
+    ScriptProgress,
 )
 from kschedx.changes.deploy.errors import UnreadableError
 from kschedx.changes.deploy.request import Request
@@ -27,9 +27,9 @@ from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.meta import Object
 from kschedx.model.api.selectors import Selector
 from kschedx.model.ecosystem.deploy_tools import KUBECTL
-from kschedx.model.snapshot.kinds import APPLIED, MERGED, Kind
+from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS, OTHER_APPLIED_KINDS, Kind
 from kschedx.replay.apiserver.documents import metadata_of
-from kschedx.replay.apiserver.named import Named, OtherKind, kind_in
+from kschedx.replay.apiserver.named import OtherKind, RequestedObject, kind_of_manifest
 
 _DEFAULT_ALLOWLIST: Final = (
     *("core/v1/ConfigMap", "core/v1/Namespace", "core/v1/PersistentVolume", "core/v1/Pod"),
@@ -47,7 +47,7 @@ def pruned_kinds(allowlist: Sequence[str]) -> list[Kind | OtherKind]:
         version, _, kind = text.rpartition("/")
         if version.count("/") != 1:
             raise UnreadableError("--prune-allowlist must be like apps/v1/Deployment")
-        kinds.append(kind_in(version.removeprefix("core/"), kind))
+        kinds.append(kind_of_manifest(version.removeprefix("core/"), kind))
     return kinds
 
 
@@ -60,7 +60,7 @@ class ApplyAndPrune(ChangingCommand, kw_only=True):
     kinds: Sequence[Kind | OtherKind]
     """The kinds that may be pruned."""
 
-    def parts(self, progress: Progress) -> Iterator[Command]:
+    def parts(self, progress: ScriptProgress) -> Iterator[Command]:
         yield self.apply
         if progress.has_failed():
             return
@@ -73,26 +73,28 @@ class ApplyAndPrune(ChangingCommand, kw_only=True):
                 selection=selection,
                 waits=False,
                 ignores_missing=True,
-                follows_apply=True,
+                is_pruning=True,
             )
         if uncertain_kinds:
             message = f"it is not known which {join_all(sorted(uncertain_kinds))} objects it prunes"
             doubt = Doubt(message, is_about_outcome=False, code=DoubtCode.NOT_READ)
             yield KnownResult(line=self.line, verb=self.verb, request=Request(doubts=[doubt]))
 
-    def _find_pruned(self, server: ScriptServer) -> tuple[list[Named], set[str]]:
+    def _find_pruned(self, server: ScriptServer) -> tuple[list[RequestedObject], set[str]]:
         """Return the objects that kubectl prunes, and the kinds of which it may prune more."""
-        in_files = {self._with_namespace(named, server).address for named in self.selection.named}
+        in_files = {
+            self._with_namespace(named, server).object_name for named in self.selection.named
+        }
         # kubectl looks at the namespaces of the applied objects, and at cluster-scoped objects.
         namespaces = {"", *(name.namespace for name in in_files)}
-        pruned: list[Named] = []
+        pruned: list[RequestedObject] = []
         uncertain_kinds: set[str] = set()
         for kind in self.kinds:
             if not _is_read(kind, server):
                 uncertain_kinds.add(kind.name)
             for named, item in _known_objects(kind, server):
                 is_selected = named.namespace in namespaces and self.labels.matches(item.labels)
-                if not is_selected or named.address in in_files:
+                if not is_selected or named.object_name in in_files:
                     continue
                 was_applied = _was_applied(named, item, server)
                 if was_applied is None:
@@ -104,35 +106,44 @@ class ApplyAndPrune(ChangingCommand, kw_only=True):
 
 def _is_read(kind: Kind | OtherKind, server: ScriptServer) -> bool:
     """Return whether the input shows the objects of a kind."""
-    # Of a kind with `only`, such as ConfigMap, a snapshot holds just a few objects. Such kinds, and
-    # those that kschedx has no type for, are only known if a dump of the cluster has them.
-    if isinstance(kind, Kind) and not kind.only:
-        return server.first.read(kind.type)
-    return any(kind_name == kind.name for kind_name, _, _ in server.first.unread_objects)
+    # Of a kind with `only_names`, such as ConfigMap, a snapshot holds just a few objects. Such
+    # kinds, and those that kschedx has no type for, are only known if a dump of the cluster has
+    # them.
+    if isinstance(kind, Kind) and not kind.only_names:
+        return server.initial.read(kind.type)
+    return any(kind_name == kind.name for kind_name, _, _ in server.initial.unread_objects)
 
 
-def _known_objects(kind: Kind | OtherKind, server: ScriptServer) -> Iterator[tuple[Named, Object]]:
+def _known_objects(
+    kind: Kind | OtherKind, server: ScriptServer
+) -> Iterator[tuple[RequestedObject, Object]]:
     """Yield each known object of a kind: its name, and an object with at least its metadata."""
-    if isinstance(kind, Kind) and not kind.only:
+    if isinstance(kind, Kind) and not kind.only_names:
         items = (item for _, item in sorted(server.snapshot.all(kind.type).items()))
-        yield from ((Named.of(item), item) for item in items)
+        yield from ((RequestedObject.of(item), item) for item in items)
         return
     for name in server.known.names_of(kind.name):
-        if known := server.known.of_unread(name):
-            yield Named(kind, name.name, name.namespace), metadata_of(known.document)
+        if known := server.known.document_of_untyped(name):
+            yield RequestedObject(kind, name.name, name.namespace), metadata_of(known.document)
 
 
-def _was_applied(named: Named, item: Object, server: ScriptServer) -> bool | None:
+def _was_applied(named: RequestedObject, item: Object, server: ScriptServer) -> bool | None:
     """Return whether an object has the annotation of a client-side apply; None if unknown."""
     stored = server.stored(named)
-    known = server.known.of_item(stored) if stored else server.known.of_unread(named.address)
+    known = (
+        server.known.document_of(stored)
+        if stored
+        else server.known.document_of_untyped(named.object_name)
+    )
     assert known is not None
-    owners = server.known.owners(named.address, stored, known)
-    if server.known.last_manifest(named.address, known, KUBECTL, owners) is not None:
+    owners = server.known.owners(named.object_name, stored, known)
+    if server.known.last_manifest(named.object_name, known, KUBECTL, owners) is not None:
         return True
     # No last manifest is known. That settles the question, unless the input may have omitted it.
-    if known.is_whole or item.metadata.controller or not server.first.may_lack_fields:
+    if known.is_whole or item.metadata.controller or not server.initial.may_lack_fields:
         return False
-    if isinstance(stored, APPLIED + MERGED):  # a saved snapshot records how these were applied
+    if isinstance(
+        stored, APPLIED_WORKLOADS + OTHER_APPLIED_KINDS
+    ):  # a saved snapshot records how these were applied
         return owners.server_side is False and not owners.with_defaults
     return None

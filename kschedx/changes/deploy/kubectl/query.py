@@ -11,18 +11,18 @@ from typing import Final
 from kschedx.base.record import Record
 from kschedx.changes.deploy.errors import UnreadableError
 from kschedx.changes.deploy.kind_roles import KindRole, role_of
-from kschedx.changes.deploy.kubectl.flags import GLOBAL_FLAGS, KubectlCall, flags_in
+from kschedx.changes.deploy.kubectl.flags import GLOBAL_FLAGS, KubectlCall, parse_flags
 from kschedx.changes.deploy.kubectl.json_path import JsonPath, parse_json_path
-from kschedx.changes.deploy.selection import Selection, selection_of
+from kschedx.changes.deploy.selection import Selection, parse_selection
 from kschedx.model.api.meta import DEFAULT_NAMESPACE, Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.snapshot.kinds import BY_TYPE, Kind
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.model.snapshot.unknown_fields import LABELS
 from kschedx.replay.apiserver.errors import RefusedError
-from kschedx.replay.apiserver.named import Named
+from kschedx.replay.apiserver.named import RequestedObject
 
-STAND_IN: Final = "1999999937"
+PLACEHOLDER_OUTPUT: Final = "1999999937"
 """The placeholder that a query prints while the script is only parsed, without a cluster.
 
 It is valid both as a name and as a number.
@@ -43,8 +43,8 @@ class Query(Record):
     def sample(self) -> str:
         """Return a made-up output of the right form, with which later commands can be parsed."""
         if self.path is not None:
-            return self.path.sample(STAND_IN)
-        return _name_line(_require_simulated_kind(self.selection.named[0]), STAND_IN)
+            return self.path.sample(PLACEHOLDER_OUTPUT)
+        return _name_line(_require_simulated_kind(self.selection.named[0]), PLACEHOLDER_OUTPUT)
 
     def answer(self, snapshot: Snapshot) -> tuple[str, list[RefusedError]]:
         """Return the output and kubectl's errors. Raises UnreadableError if it is not known."""
@@ -62,12 +62,12 @@ class Query(Record):
         except RefusedError as error:
             return "", errors or [error]
 
-    def _find(self, named: Named, snapshot: Snapshot) -> list[Object]:
+    def _find(self, named: RequestedObject, snapshot: Snapshot) -> list[Object]:
         """Return the objects for one entry of the selection, if the input shows enough of them."""
         kind = _require_simulated_kind(named)
         default_namespace = snapshot.context_namespace or DEFAULT_NAMESPACE
         namespace = self.selection.namespace_of(named, default_namespace)
-        is_in_one_namespace = kind.namespaced and not self.selection.everywhere
+        is_in_one_namespace = kind.namespaced and not self.selection.all_namespaces
         exists = kind.key(named.name, namespace) in snapshot.all(kind.type)
         if not (
             exists or _has_all_objects(snapshot, kind, namespace if is_in_one_namespace else None)
@@ -97,10 +97,10 @@ class Query(Record):
 
 def parse_query(arguments: Sequence[str]) -> Query:
     """Parse the words after "kubectl", whose verb is get. Raises UsageError."""
-    flags = flags_in(arguments, _FLAGS, strict=True)
+    flags = parse_flags(arguments, _FLAGS, strict=True)
     # The words that are not flags are under the empty key, and the first of them is the verb.
     call = KubectlCall("get", flags.pop("")[1:], flags)
-    selection = selection_of(call, call.arguments, (), needs_all=False)
+    selection = parse_selection(call, call.arguments, (), needs_all=False)
     kinds = [_require_simulated_kind(named) for named in selection.named]
     output_format, _, template = call.text("output").partition("=")
     if output_format == "name":
@@ -113,7 +113,7 @@ def parse_query(arguments: Sequence[str]) -> Query:
     return Query(selection, parse_json_path(template, kinds, is_list=is_list))
 
 
-def _require_simulated_kind(named: Named) -> Kind:
+def _require_simulated_kind(named: RequestedObject) -> Kind:
     """Return the kind of `named`. Raises UnreadableError unless a simulation tracks that kind."""
     kind = named.kind
     if not isinstance(kind, Kind) or role_of(kind, named.name) is not KindRole.SIMULATED:

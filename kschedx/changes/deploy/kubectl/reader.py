@@ -16,13 +16,13 @@ from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
 from kschedx.changes.deploy.commands import (
     Command,
+    CommandRunner,
     DeleteObjects,
     DrainNodes,
     DryRun,
     EditObjects,
-    Get,
     KnownResult,
-    Runner,
+    ReadObjects,
     SetNamespace,
     Sleep,
     WaitFor,
@@ -31,11 +31,11 @@ from kschedx.changes.deploy.errors import UnreadableError
 from kschedx.changes.deploy.kubectl import derived, edits
 from kschedx.changes.deploy.kubectl.default_flags import ReadDefaults, default_flags
 from kschedx.changes.deploy.kubectl.flags import READING_VERBS, KubectlCall, parse_call
-from kschedx.changes.deploy.kubectl.generators import generated
+from kschedx.changes.deploy.kubectl.generators import generate_object
 from kschedx.changes.deploy.kubectl.prune import ApplyAndPrune, pruned_kinds
-from kschedx.changes.deploy.kubectl.query import STAND_IN
+from kschedx.changes.deploy.kubectl.query import PLACEHOLDER_OUTPUT
 from kschedx.changes.deploy.request import Request
-from kschedx.changes.deploy.selection import Selection, named_in, selection_of
+from kschedx.changes.deploy.selection import Selection, objects_in_document, parse_selection
 from kschedx.changes.deploy.shell import Line
 from kschedx.changes.deploy.shell.programs import kubectl_arguments, program_of
 from kschedx.changes.deploy.write_manifests import DiffCommand, WriteManifests
@@ -43,17 +43,17 @@ from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.model.api.selectors import EVERYTHING, Selector, parse_selector_text
 from kschedx.model.ecosystem.deploy_tools import KUBECTL
 from kschedx.model.snapshot.files.yaml_values import YamlDocument, documents
-from kschedx.replay.apiserver.apply import Method
+from kschedx.replay.apiserver.apply import WriteMethod
 from kschedx.replay.apiserver.documents import metadata_of
-from kschedx.replay.apiserver.named import ManifestFile, Named
+from kschedx.replay.apiserver.named import ManifestFile, RequestedObject
 
 ReadFile = Callable[[str, bool], Iterable[ManifestFile]]
 """A function that returns the files at a path. Its second argument says to include subfolders."""
 
-_EDITS: Final[Mapping[str, Callable[[KubectlCall], edits.Edited]]] = {
-    "annotate": edits.mark,
+_EDITS: Final[Mapping[str, Callable[[KubectlCall], edits.ParsedEdit]]] = {
+    "annotate": edits.label_or_annotate,
     "cordon": edits.cordon,
-    "label": edits.mark,
+    "label": edits.label_or_annotate,
     "rollout pause": edits.pause,
     "rollout restart": edits.restart,
     "rollout resume": edits.pause,
@@ -67,7 +67,7 @@ _EDITS: Final[Mapping[str, Callable[[KubectlCall], edits.Edited]]] = {
     "uncordon": edits.cordon,
 }
 """For each verb that edits objects, the function that parses it. `patch` is handled separately."""
-_DERIVING_VERBS: Final = {"autoscale": derived.autoscaler, "expose": derived.service}
+_DERIVING_VERBS: Final = {"autoscale": derived.parse_autoscale, "expose": derived.parse_expose}
 """For each verb that builds a new object from an existing one, the function that parses it."""
 _CONDITIONS: Final = {
     "delete": "delete",
@@ -88,8 +88,8 @@ class Script(Record):
     """The commands as they would be if none failed, and each `kubectl get` found one object."""
     context: str | None = None
     kubeconfig: str | None = None
-    expand: Callable[[Runner], None] | None = None
-    """A function that runs the script, and hands each command that it reaches to a `Runner`.
+    expand: Callable[[CommandRunner], None] | None = None
+    """A function that runs the script, and hands each command that it reaches to a `CommandRunner`.
 
     In a simulation, these may differ from `commands`. It is None in the result of `read_line`.
     """
@@ -123,7 +123,7 @@ def read_line(line: Line, readers: Readers) -> Script:
         return readers.helm(line)
     arguments = kubectl_arguments(line.words)
     if arguments is None:  # the program is sleep
-        seconds = seconds_in(" ".join(line.words[1:]), "sleep")
+        seconds = parse_seconds(" ".join(line.words[1:]), "sleep")
         return Script((Sleep(line=line.number, verb="sleep", seconds=seconds),))
     defaults = default_flags(line.words, readers.defaults)
     call = parse_call((*defaults.arguments, *arguments))
@@ -143,7 +143,7 @@ def _not_started_error(program: str) -> UnreadableError:
     )
 
 
-def seconds_in(text: str, what: str) -> int:
+def parse_seconds(text: str, what: str) -> int:
     """Return a duration such as "5m" in whole seconds, rounded up. Raises UnreadableError.
 
     `what` is the name of the flag that states the duration, or "sleep".
@@ -214,7 +214,9 @@ class _Reader(Record):
             return self._patch()
         if call.verb in _EDITS:
             edit, words = _EDITS[call.verb](call)
-            keys = edits.marked_keys(call) if call.verb in ("label", "annotate") else ()
+            keys = (
+                edits.label_or_annotation_keys(call) if call.verb in ("label", "annotate") else ()
+            )
             selection = self._selection(words)
             return EditObjects(**self._edit_fields, selection=selection, edit=edit, keys=keys)
         if call.verb in ("wait", "rollout status"):
@@ -230,30 +232,30 @@ class _Reader(Record):
         manifests = list(self._manifests())
         # `kubectl rollout restart deploy` means all Deployments, even without --all.
         needs_all = not self.call.verb.startswith("rollout")
-        return selection_of(self.call, words, manifests, needs_all=needs_all)
+        return parse_selection(self.call, words, manifests, needs_all=needs_all)
 
-    def _manifests(self) -> Iterator[Named]:
+    def _manifests(self) -> Iterator[RequestedObject]:
         """Yield the objects in the folder after -k, and in the files after -f."""
         if folder := self.call.text("kustomize"):
             if self.readers.kustomization is None:
                 raise _not_started_error("kustomize")
             for document in self.readers.kustomization(folder):
-                yield from named_in(document)
+                yield from objects_in_document(document)
         # -f may be repeated, and each may have a comma-separated list.
         paths = ",".join(self.call.flags.get("filename", ()))
         if not paths:
             return
         for path in paths.split(","):
-            objects: list[Named] = []
+            objects: list[RequestedObject] = []
             for document, file in self._documents_at(path):
-                objects.extend(replace(named, file=file) for named in named_in(document))
+                objects.extend(replace(named, file=file) for named in objects_in_document(document))
             if not objects:
                 raise UnreadableError("a file after -f has no objects")
             yield from objects
 
     def _documents_at(self, path: str) -> Iterator[tuple[Any, ManifestFile]]:
         """Yield each YAML document at a path, with the file and the line where it begins."""
-        if STAND_IN in path:
+        if PLACEHOLDER_OUTPUT in path:
             raise UnreadableError("a file's name cannot come from kubectl get", "write it out")
         if "://" in path:
             raise UnreadableError("kschedx reads no URL", "download the file first")
@@ -296,8 +298,8 @@ class _Reader(Record):
         # The value of a flag that kschedx does not know could be mistaken for an object's name.
         if call.verb in ("describe", "get") and "unknown" not in call.flags:
             with suppress(KschedxError):
-                selection = selection_of(call, call.arguments, (), needs_all=False)
-        return Get(**fields, selection=selection, takes_prefixes=call.verb == "describe")
+                selection = parse_selection(call, call.arguments, (), needs_all=False)
+        return ReadObjects(**fields, selection=selection, takes_prefixes=call.verb == "describe")
 
     def _set_context(self) -> Command:
         call = self.call
@@ -321,7 +323,7 @@ class _Reader(Record):
                 raise UnreadableError("kubectl create job needs a name, and --from=cronjob/NAME")
             return self._derived_command([f"cronjob/{name}"], derived.job_from_cron_job(call))
         if " " in call.verb:  # such as "create deployment"
-            return self._manifest_command("create", [generated(call)])
+            return self._manifest_command("create", [generate_object(call)])
         if call.arguments or call.flags.keys().isdisjoint(("filename", "kustomize")):
             raise UnreadableError(f"{call.name} needs files with -f, and no other arguments")
         labels = (
@@ -353,14 +355,14 @@ class _Reader(Record):
 
     def _derived_command(self, words: Sequence[str], derive: derived.Derive) -> Command:
         """Return the command that creates an object from each of those that `words` name."""
-        selection = selection_of(self._call_with_only_namespace, words, list(self._manifests()))
+        selection = parse_selection(self._call_with_only_namespace, words, list(self._manifests()))
         method = self._method("create")
         return derived.CreateFrom(
             **self._common_fields, selection=selection, method=method, derive=derive
         )
 
-    def _manifest_command(self, mode: str, named: Sequence[Named]) -> WriteManifests:
-        selection = selection_of(self._call_with_only_namespace, (), named)
+    def _manifest_command(self, mode: str, named: Sequence[RequestedObject]) -> WriteManifests:
+        selection = parse_selection(self._call_with_only_namespace, (), named)
         return WriteManifests(
             **self._common_fields, selection=selection, method=self._method(mode), mode=mode
         )
@@ -373,13 +375,13 @@ class _Reader(Record):
         """
         return KubectlCall(self.call.verb, (), {"namespace": (self.call.text("namespace"),)})
 
-    def _method(self, mode: str) -> Method:
+    def _method(self, mode: str) -> WriteMethod:
         """Return how kubectl sends its manifests. `mode` is "apply", "create" or "replace"."""
         call = self.call
         is_apply = mode == "apply"
         # `create` and `replace` are modelled as a server-side apply that knows no conflicts. With
         # --save-config, they leave the last-applied annotation, as a client-side apply does.
-        return Method(
+        return WriteMethod(
             tool=KUBECTL,
             manager=call.text("field-manager"),
             server_side=call.is_set("server-side") if is_apply else not call.is_set("save-config"),
@@ -408,7 +410,7 @@ class _Reader(Record):
             in_foreground=cascade == "foreground",
             orphans=cascade in ("orphan", "false"),
             ignores_missing=call.is_set("ignore-not-found", default=call.is_set("all")),
-            timeout=seconds_in(call.text("timeout", "0"), "--timeout"),
+            timeout=parse_seconds(call.text("timeout", "0"), "--timeout"),
         )
 
     def _drain(self) -> Command:
@@ -421,11 +423,11 @@ class _Reader(Record):
             force=call.is_set("force"),
             disable_eviction=call.is_set("disable-eviction"),
             grace_period_seconds=None if grace_seconds < 0 else grace_seconds,
-            timeout_seconds=seconds_in(call.text("timeout", "0"), "--timeout"),
+            timeout_seconds=parse_seconds(call.text("timeout", "0"), "--timeout"),
             pod_selector=parse_selector_text(pod_selector) if pod_selector else EVERYTHING,
             skip_wait_seconds=max(call.number("skip-wait-for-delete-timeout", 0), 0),
         )
-        selection = self._selection(edits.node_words(call))
+        selection = self._selection(edits.node_arguments(call))
         return DrainNodes(**self._common_fields, selection=selection, options=options)
 
     def _wait(self) -> Command:
@@ -433,7 +435,7 @@ class _Reader(Record):
         if call.verb == "rollout status":
             condition = "rollout"
             # For `rollout status`, a timeout of 0 means none. For `wait`, it means to look once.
-            timeout = seconds_in(call.text("timeout", "0"), "--timeout") or None
+            timeout = parse_seconds(call.text("timeout", "0"), "--timeout") or None
         else:
             stated = call.text("for").lower().removesuffix("=true")
             if stated not in _CONDITIONS:
@@ -441,7 +443,7 @@ class _Reader(Record):
                     "--for is read only as delete, condition=Ready or condition=Available"
                 )
             condition = _CONDITIONS[stated]
-            timeout = seconds_in(call.text("timeout", _DEFAULT_WAIT), "--timeout")
+            timeout = parse_seconds(call.text("timeout", _DEFAULT_WAIT), "--timeout")
         selection = self._selection(call.arguments)
         return WaitFor(
             **self._common_fields, selection=selection, condition=condition, timeout=timeout

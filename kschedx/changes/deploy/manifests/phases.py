@@ -15,11 +15,11 @@ from typing import TYPE_CHECKING, Final
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.plan import ApplyPlan, delete_objects
 from kschedx.changes.deploy.manifests.sync import Sync
-from kschedx.changes.deploy.manifests.targets import targets
-from kschedx.changes.deploy.target import WITH_PODS
+from kschedx.changes.deploy.manifests.targets import find_targets
+from kschedx.changes.deploy.target import KINDS_WITH_PODS
 from kschedx.model.api.meta import Object
 from kschedx.model.cluster.references import ObjectName
-from kschedx.model.ecosystem.deploy_tools import UNKNOWN
+from kschedx.model.ecosystem.deploy_tools import UNKNOWN_TOOL
 from kschedx.model.snapshot.files.hooks import Hook, HookRules
 from kschedx.model.snapshot.files.manifests import Manifests
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
@@ -27,7 +27,7 @@ from kschedx.model.snapshot.snapshot import Snapshot, key_of
 if TYPE_CHECKING:
     from kschedx.changes.deploy.operated.resource_change import ResourceChange
 
-_NO_HOOKS: Final = HookRules(replace(UNKNOWN, hooks=()))
+_NO_HOOKS: Final = HookRules(replace(UNKNOWN_TOOL, hooks=()))
 """Rules under which no object is a hook, so that a phase applies its hooks like other objects."""
 
 
@@ -36,7 +36,7 @@ def hook_groups(plan: ApplyPlan) -> Iterator[list[Hook]]:
 
     A hook is left out if the finished Job of its earlier run is kept.
     """
-    for _, group in groupby(plan.manifests.hooks, key=lambda hook: hook.group):
+    for _, group in groupby(plan.manifests.hooks, key=lambda hook: hook.sort_key):
         if hooks := [hook for hook in group if plan.earlier_run(hook) is None]:
             yield hooks
 
@@ -46,14 +46,14 @@ def phase_of_hooks(hooks: Sequence[Hook], plan: ApplyPlan, start: Snapshot) -> A
     earlier_runs = (start.get(type(hook.item), key_of(hook.item)) for hook in hooks)
     start = delete_objects(start, [item for item in earlier_runs if item is not None])
     sync = Sync(start, _manifests_of_hooks(plan.manifests, hooks), plan.sync.release)
-    return ApplyPlan(start, sync.manifests, sync, targets(sync))
+    return ApplyPlan(start, sync.manifests, sync, find_targets(sync))
 
 
 def phase_of_stage(stage: ResourceChange, plan: ApplyPlan, start: Snapshot) -> ApplyPlan:
     """Return the plan that creates only the pods of one stage, in the cluster `start`."""
     assert stage.target is not None
     sync = Sync(start, Manifests(Snapshot()), plan.sync.release)
-    return ApplyPlan(start, sync.manifests, sync, (stage.target,), resources=(stage,))
+    return ApplyPlan(start, sync.manifests, sync, (stage.target,), resource_changes=(stage,))
 
 
 def _manifests_of_hooks(manifests: Manifests, hooks: Sequence[Hook]) -> Manifests:
@@ -65,7 +65,7 @@ def _manifests_of_hooks(manifests: Manifests, hooks: Sequence[Hook]) -> Manifest
     hook_events = manifests.hook_rules.events  # empty for an object that is not a hook
     objects: dict[type[Object], dict[str, Object]] = {}
     for kind, items in manifests.objects.objects.items():
-        if kind not in WITH_PODS:
+        if kind not in KINDS_WITH_PODS:
             objects[kind] = {key: item for key, item in items.items() if hook_events(item)}
     for hook in hooks:
         objects.setdefault(type(hook.item), {})[key_of(hook.item)] = hook.item

@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING, Final, Self
 
 from kschedx.base.record import Record, cached_property, field, replace
 from kschedx.base.words import inflect, join_names
-from kschedx.changes.deploy.accounting import made_secrets, may_make_objects
+from kschedx.changes.deploy.accounting import may_create_config_objects, secrets_made_by_operator
 from kschedx.changes.deploy.contents import contents_after, contents_before
 from kschedx.changes.deploy.manifests.sync import Sync, recreated_claims
-from kschedx.changes.deploy.manifests.targets import targets
+from kschedx.changes.deploy.manifests.targets import find_targets
 from kschedx.changes.deploy.reloads import reload_note
 from kschedx.changes.deploy.target import SAME, Target
 from kschedx.model.api.core import Namespace
@@ -33,7 +33,7 @@ from kschedx.model.cluster.clock import Calendar
 from kschedx.model.cluster.ownership import Owner, owner_of, replicas_of
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import (
-    UNKNOWN,
+    UNKNOWN_TOOL,
     DeployTool,
 )
 from kschedx.model.ecosystem.tool_options import ToolOption
@@ -41,13 +41,13 @@ from kschedx.model.snapshot.admission.field_owners import FieldOwners, deployer_
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.admission.unread_fields import unknown_fields_of
 from kschedx.model.snapshot.files.hooks import Hook
-from kschedx.model.snapshot.files.manifest_builder import Unread
+from kschedx.model.snapshot.files.manifest_builder import SkippedInput
 from kschedx.model.snapshot.files.manifests import Manifests
 from kschedx.model.snapshot.files.other_resources import OtherResource
 from kschedx.model.snapshot.files.unrendered import Unrendered
-from kschedx.model.snapshot.kinds import APPLIED, ROLLED_OUT
-from kschedx.model.snapshot.snapshot import Contents, Snapshot, key_of
-from kschedx.replay.apiserver.corrections import FieldCorrection, corrected
+from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS, ROLLED_OUT
+from kschedx.model.snapshot.snapshot import ConfigContents, Snapshot, key_of
+from kschedx.replay.apiserver.corrections import FieldCorrection, apply_field_corrections
 from kschedx.replay.apiserver.write import Write
 from kschedx.replay.simulate.controllers.statefulset_claims import claims_deleted_with
 
@@ -84,7 +84,7 @@ class UncheckedInput(Record):
 
     unrendered: Sequence[Unrendered] = ()
     """The kustomizations and Helm charts, which must be rendered before they can be checked."""
-    skipped: Sequence[Unread] = ()
+    skipped: Sequence[SkippedInput] = ()
     """The patches and templates that --skip-other-files has skipped."""
     custom_resources: Sequence[OtherResource] = ()
     """The custom resources that create pods.
@@ -117,10 +117,10 @@ class ApplyPlan(Record, dict=True):
     targets: tuple[Target, ...]
     pruned: tuple[Object, ...] = ()
     """The objects in the cluster that are deleted because the manifests no longer have them."""
-    release: FieldOwners = field(default_factory=FieldOwners)
+    release_owners: FieldOwners = field(default_factory=FieldOwners)
     """The tool that last applied these workloads, and whether it used server-side apply."""
-    resources: tuple[ResourceChange, ...] = ()
-    """The changes of operators' custom resources. Their workloads are among `targets`."""
+    resource_changes: tuple[ResourceChange, ...] = ()
+    """The changes of operators' custom resources. Their workloads are among `find_targets`."""
     base: Manifests | None = None
     """The manifests that were applied last, if they are known."""
     unchecked: UncheckedInput = UncheckedInput()
@@ -136,20 +136,20 @@ class ApplyPlan(Record, dict=True):
         kept_names = {correction.name for correction in corrections if not correction.path}
         changed_names = {correction.name for correction in corrections if correction.path}
         new_documents = {
-            name.parts: corrected(documents[name.parts].value, name, corrections)
+            name.parts: apply_field_corrections(documents[name.parts].value, name, corrections)
             for name in changed_names
         }
         manifests = self.manifests.with_values(new_documents)
         pruned = tuple(item for item in self.pruned if ObjectName.of(item) not in kept_names)
         sync = replace(self.sync, manifests=manifests, pruned=pruned)
         # Only the changed manifests are sent to the API server again.
-        sync = replace(sync, answered={**self.sync.writes, **sync.written_again(changed_names)})
-        operator_targets = filter(None, (resource.target for resource in self.resources))
+        sync = replace(sync, known_writes={**self.sync.writes, **sync.replay_writes(changed_names)})
+        operator_targets = filter(None, (resource.target for resource in self.resource_changes))
         return replace(
             self,
             manifests=manifests,
             sync=sync,
-            targets=targets(sync, operator_targets),
+            targets=find_targets(sync, operator_targets),
             pruned=pruned,
             pruned_unread=tuple(
                 write for write in self.pruned_unread if write.name not in kept_names
@@ -168,8 +168,8 @@ class ApplyPlan(Record, dict=True):
         declared_tool = self.base and self.base.deployer(ObjectName.of(stored).parts).tool
         observed_tool = deployer_of(stored, self.before).deploy_tool
         # If an object other than a workload shows no tool, assume the tool of the workloads.
-        if observed_tool is UNKNOWN and not isinstance(stored, APPLIED):
-            observed_tool = self.release.deploy_tool
+        if observed_tool is UNKNOWN_TOOL and not isinstance(stored, APPLIED_WORKLOADS):
+            observed_tool = self.release_owners.deploy_tool
         return declared_tool or observed_tool
 
     def application_option(
@@ -188,7 +188,7 @@ class ApplyPlan(Record, dict=True):
         return {ObjectName.of(item): self.tool_of(item) for item in self.pruned}
 
     @property
-    def without_new_pods(self) -> list[Target]:
+    def targets_without_new_pods(self) -> list[Target]:
         """The workloads that change but need no new pod, such as those that are scaled down."""
         return [
             target
@@ -197,25 +197,27 @@ class ApplyPlan(Record, dict=True):
         ]
 
     @property
-    def rewritten(self) -> dict[tuple[str, str, str], Contents]:
+    def rewritten(self) -> dict[tuple[str, str, str], ConfigContents]:
         """What the change leaves of ConfigMaps and Secrets, for `Snapshot.rewritten`."""
-        contents: dict[tuple[str, str, str], Contents] = {}
+        contents: dict[tuple[str, str, str], ConfigContents] = {}
         for deletion in self.pruned_unread:
             if deletion.name.kind in CONFIG_KINDS:
-                contents[deletion.name.parts] = Contents(exists=False)
+                contents[deletion.name.parts] = ConfigContents(exists=False)
         for name, write in self.sync.writes.items():
             if name.kind in CONFIG_KINDS and not write.refusals:
                 before = contents_before(name.parts, self.before)
                 contents[name.parts] = contents_after(write, before, replaces=False)
             # An operator makes a Secret for a resource such as a Certificate.
-            for secret in made_secrets(write):
-                contents[secret.parts] = Contents(is_assumed=True)
+            for secret in secrets_made_by_operator(write):
+                contents[secret.parts] = ConfigContents(is_assumed=True)
         return {**self.before.rewritten, **contents}
 
     @property
     def may_gain_objects(self) -> frozenset[str]:
         """The namespaces in which a Job or an operator may create Secrets or ConfigMaps."""
-        makers = (name for name, write in self.sync.writes.items() if may_make_objects(write))
+        makers = (
+            name for name, write in self.sync.writes.items() if may_create_config_objects(write)
+        )
         return self.before.may_gain_objects | {name.namespace for name in makers}
 
     @cached_property
@@ -226,20 +228,20 @@ class ApplyPlan(Record, dict=True):
         pruned = (item for item in self.pruned if not isinstance(item, Namespace))
         deleted = *pruned, *recreated, *recreated_claims(self.sync.writes.values(), self.before)
         claims = (claim for item in deleted for claim in claims_deleted_with(item, self.before))
-        deleted_by_operators = (item for change in self.resources for item in change.deleted)
+        deleted_by_operators = (item for change in self.resource_changes for item in change.deleted)
         return delete_objects(self.before, (*deleted, *claims, *deleted_by_operators))
 
     @property
     def unknown_fields(self) -> Iterator[tuple[ObjectName, str]]:
         """The custom resources that have or lose fields unknown to kschedx, each with a clause."""
-        base = self.sync.last
+        base = self.sync.last_applied
         for item in self.manifests.items:
             last = base.get(type(item), key_of(item))
             if paths := unknown_fields_of(item) or unknown_fields_of(last):
                 yield ObjectName.of(item), f"the effect of {paths} is unknown to kschedx"
 
     @cached_property
-    def with_policies(self) -> Snapshot:
+    def cluster_with_policies(self) -> Snapshot:
         """The cluster with the StorageClasses, ResourceQuotas and LimitRanges of the manifests.
 
         Deploy tools write these kinds early, so they already apply to the change's own pods.
@@ -248,19 +250,19 @@ class ApplyPlan(Record, dict=True):
         items = (item for kind in kinds for item in self.manifests.objects.all(kind).values())
         return self.cluster.with_objects(items)
 
-    def limits(self, failing: Collection[ObjectName] = ()) -> tuple[str, ...]:
+    def notes_on_limits(self, failing: Collection[ObjectName] = ()) -> tuple[str, ...]:
         """Return notes for the user on what the check of this change does not cover.
 
         `failing` names the custom resources that have an error. Most notes on them are omitted.
         """
-        base = self.sync.last
+        base = self.sync.last_applied
         notes = (*self.manifests.written.warnings, *base.warnings, *self._note_on_new_namespaces())
         notes += tuple(self._note_on_unread_scalers())
-        if not self.resources:
+        if not self.resource_changes:
             return notes
-        from kschedx.changes.deploy.operated.resource_change import limits
+        from kschedx.changes.deploy.operated.resource_change import coverage_notes
 
-        return (*notes, *limits(self.resources, failing))
+        return (*notes, *coverage_notes(self.resource_changes, failing))
 
     def _note_on_unread_scalers(self) -> Iterator[str]:
         """Yield a note if workloads are scaled down, and their autoscalers may be missing."""
@@ -269,7 +271,7 @@ class ApplyPlan(Record, dict=True):
             if not isinstance(target.before, Scalable) or target.scaling is not None:
                 continue
             if 0 < replicas_of(target.item) < target.before.replicas:
-                names.append(str(target.shown))
+                names.append(str(target.shown_name))
         if names and not self.before.read(HorizontalPodAutoscaler):
             yield (
                 "HorizontalPodAutoscalers were not read, so none is assumed to scale "
@@ -291,18 +293,18 @@ class ApplyPlan(Record, dict=True):
         return missing if self.before.all(Namespace) else set()
 
     @property
-    def without_namespace(self) -> list[ObjectName]:
+    def names_lacking_namespace(self) -> list[ObjectName]:
         """The workloads whose namespace does not exist, and is not created by their deploy tool."""
         return [
-            target.shown
+            target.shown_name
             for target in self.targets
-            if target.shown.namespace in self._missing_namespaces
-            and not self.manifests.deployer(target.shown.parts).creates_namespace
+            if target.shown_name.namespace in self._missing_namespaces
+            and not self.manifests.deployer(target.shown_name.parts).creates_namespace
         ]
 
     def _note_on_new_namespaces(self) -> Iterator[str]:
         """Yield a note on the missing namespaces that the deploy tool is assumed to create."""
-        never_created = {name.namespace for name in self.without_namespace}
+        never_created = {name.namespace for name in self.names_lacking_namespace}
         if missing := self._missing_namespaces - never_created:
             yield (
                 f"namespace {join_names(sorted(missing))} "
@@ -317,12 +319,14 @@ class ApplyPlan(Record, dict=True):
         The snapshot omits their commands and environment variables, and the base manifests do not
         include them.
         """
-        return tuple(target.shown for target in self._partly_known_targets if target.change == SAME)
+        return tuple(
+            target.shown_name for target in self._partly_known_targets if target.change == SAME
+        )
 
     @property
     def _partly_known_targets(self) -> Iterator[Target]:
         """The existing workloads of which neither the cluster nor the base shows all fields."""
-        base = self.sync.last
+        base = self.sync.last_applied
         return (
             target
             for target in self.targets
@@ -343,10 +347,10 @@ class ApplyPlan(Record, dict=True):
 
     def notes(self) -> Iterator[str]:
         """Yield notes on the deleted objects and on workloads that are assumed to be unchanged."""
-        yield from deletions(sorted(map(ObjectName.of, self.pruned)))
+        yield from describe_deletions(sorted(map(ObjectName.of, self.pruned)))
         for target in self.targets:
-            if target.reload:
-                yield reload_note(target.shown, target.reload)
+            if target.reloaded_for:
+                yield reload_note(target.shown_name, target.reloaded_for)
         if names := list(map(str, self.seem_unchanged)):
             yield (
                 f"{join_names(names)} {inflect(len(names), 'does', 'do')} not roll out: kschedx "
@@ -358,7 +362,7 @@ class ApplyPlan(Record, dict=True):
             # OpenKruise updates pods in place only if the change is limited to certain fields.
             if policy in IN_PLACE and target.change != SAME:
                 yield (
-                    f"only --base shows whether the environment or commands of {target.shown} "
+                    f"only --base shows whether the environment or commands of {target.shown_name} "
                     "change, which rules out an update in place"
                 )
 
@@ -396,7 +400,7 @@ def delete_objects(cluster: Snapshot, items: Sequence[Object]) -> Snapshot:
     return replace(cluster, objects={**objects, Pod: pods})
 
 
-def deletions(names: Sequence[ObjectName]) -> tuple[str, ...]:
+def describe_deletions(names: Sequence[ObjectName]) -> tuple[str, ...]:
     """Return a tuple with one sentence that names the deleted objects; empty if there are none."""
     return (f"the change deletes {join_names(list(map(str, names)))}",) if names else ()
 

@@ -12,11 +12,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 from kschedx.base.record import replace
-from kschedx.changes.deploy.helm.release_objects import UNSEEN_IN_RELEASES, objects_of_release
+from kschedx.changes.deploy.helm.release_objects import UNSEEN_KINDS_NOTE, objects_of_release
 from kschedx.changes.deploy.manifests.plan import ApplyPlan, ManifestChange, UncheckedInput
 from kschedx.changes.deploy.manifests.scaling import stored_scalers
 from kschedx.changes.deploy.manifests.sync import Sync, as_named
-from kschedx.changes.deploy.manifests.targets import targets
+from kschedx.changes.deploy.manifests.targets import find_targets
 from kschedx.model.api.core import Namespace, Service
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.meta import Object
@@ -26,7 +26,7 @@ from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import (
     ARGO_CD,
-    UNKNOWN,
+    UNKNOWN_TOOL,
     DeployTool,
     release_of,
 )
@@ -37,9 +37,9 @@ from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.admission.unread_fields import with_unknown_fields
 from kschedx.model.snapshot.files.hooks import HookRules
 from kschedx.model.snapshot.files.manifests import Manifests
-from kschedx.model.snapshot.kinds import APPLIED, BY_TYPE, OPERATED
+from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS, BY_TYPE, OPERATOR_KINDS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
-from kschedx.replay.apiserver.apply import Method
+from kschedx.replay.apiserver.apply import WriteMethod
 from kschedx.replay.apiserver.server import PROTECTED_NAMESPACES
 from kschedx.replay.apiserver.write import Write
 from kschedx.replay.simulate.controllers.statefulset_claims import claims_deleted_with
@@ -51,10 +51,10 @@ _KINDS_NEVER_PRUNED: Final = (Node, PersistentVolume)
 """The kinds whose deletion is not simulated."""
 
 
-def unseen_deletions(change: ManifestChange, cluster: Snapshot) -> Iterator[str]:
+def notes_on_unseen_deletions(change: ManifestChange, cluster: Snapshot) -> Iterator[str]:
     """Yield a note that an upgrade of the Helm release may delete objects that are not known."""
     if change.release and _last_applied_objects(change, cluster):
-        yield f"{UNSEEN_IN_RELEASES}: kschedx try helm upgrade reads the installed release"
+        yield f"{UNSEEN_KINDS_NOTE}: kschedx try helm upgrade reads the installed release"
     elif change.release:
         yield f"no object of release {change.release} was found, so none is known to be deleted"
 
@@ -73,7 +73,9 @@ def plan_apply(
     # The workloads in the cluster show which tool deploys them, and whether it does so server-side.
     stored = _stored_workloads((*change.manifests.items, *last_applied), cluster)
     owners = [field_owners(item, cluster) for item in stored]
-    release = next((owner for owner in owners if owner.deploy_tool is not UNKNOWN), FieldOwners())
+    release = next(
+        (owner for owner in owners if owner.deploy_tool is not UNKNOWN_TOOL), FieldOwners()
+    )
     server_side = change.server_side
     if server_side is None and _has_left_server_side(stored, owners):
         server_side = False
@@ -82,18 +84,18 @@ def plan_apply(
 
     # If the cluster shows no tool, a hook of Argo CD among the manifests does.
     hook_tool = release.deploy_tool
-    if hook_tool is UNKNOWN and any(
+    if hook_tool is UNKNOWN_TOOL and any(
         ARGO_CD_HOOK.key in item.metadata.annotations for item in change.manifests.items
     ):
         hook_tool = ARGO_CD
-    manifests = replace(change.manifests, hook_rules=HookRules(hook_tool, upgrades=bool(stored)))
+    manifests = replace(change.manifests, hook_rules=HookRules(hook_tool, is_upgrade=bool(stored)))
 
-    method = Method(
-        server_side=server_side, removes_if_owner_unknown=assume_removal, may_fill_in=True
+    method = WriteMethod(
+        server_side=server_side, removes_if_owner_unknown=assume_removal, may_replace_variables=True
     )
     sync = Sync(cluster, manifests, server, change.base, method, release.deploy_tool)
     # The deletions are worked out on a plan that has no targets and no deletions yet.
-    plan = ApplyPlan(cluster, manifests, sync, targets=(), release=release, base=change.base)
+    plan = ApplyPlan(cluster, manifests, sync, targets=(), release_owners=release, base=change.base)
     candidates = (*last_applied, *_dropped_scalers(change, last_applied, cluster))
     pruned = _pruned_objects(change, candidates, plan)
     return replace(
@@ -108,7 +110,7 @@ def _stored_workloads(items: Sequence[Object], cluster: Snapshot) -> list[Object
     """Return the version in the cluster of each workload among `items` that exists."""
     stored: list[Object] = []
     for item in items:
-        if not isinstance(item, APPLIED):
+        if not isinstance(item, APPLIED_WORKLOADS):
             continue
         workload = cluster.get(type(item), key_of(item))
         if workload is not None:
@@ -126,7 +128,7 @@ def plan_writes(
             items.append(with_unknown_fields(write.item, write.after or {}))
         else:
             items.append(write.item)
-    sync = Sync(cluster, Manifests(Snapshot().with_objects(items)), server, answered=writes)
+    sync = Sync(cluster, Manifests(Snapshot().with_objects(items)), server, known_writes=writes)
     return _with_targets(ApplyPlan(cluster, sync.manifests, sync, ()), sync)
 
 
@@ -135,19 +137,21 @@ def plan_without_writes(manifests: Manifests, cluster: Snapshot) -> ApplyPlan:
 
     The manifests are not sent to the simulated API server, because validating them is slow.
     """
-    sync = Sync(cluster, manifests, Release(), answered={})
+    sync = Sync(cluster, manifests, Release(), known_writes={})
     return _with_targets(ApplyPlan(cluster, manifests, sync, ()), sync)
 
 
 def _with_targets(plan: ApplyPlan, sync: Sync) -> ApplyPlan:
     """Return `plan` with `sync`, and with the targets and custom resources that `sync` writes."""
     resources: tuple[ResourceChange, ...] = ()
-    if any(plan.manifests.objects.all(kind.type) for kind in OPERATED):
+    if any(plan.manifests.objects.all(kind.type) for kind in OPERATOR_KINDS):
         from kschedx.changes.deploy.operated.changes import resource_changes
 
         resources = resource_changes(sync)
     operator_targets = filter(None, (resource.target for resource in resources))
-    return replace(plan, sync=sync, resources=resources, targets=targets(sync, operator_targets))
+    return replace(
+        plan, sync=sync, resource_changes=resources, targets=find_targets(sync, operator_targets)
+    )
 
 
 def _has_left_server_side(stored: Sequence[Object], owners: Sequence[FieldOwners]) -> bool:
@@ -262,11 +266,13 @@ def _delayed_deletions(items: Sequence[Object], plan: ApplyPlan) -> Sequence[Obj
     The tool deletes `items` only once all other objects are healthy. So new pods cannot use the
     room of the workloads among them. If that may matter, only claims and namespaces are deleted.
     """
-    holds_room = not plan.before.assumed_nodes and any(isinstance(item, APPLIED) for item in items)
+    holds_room = not plan.before.assumed_nodes and any(
+        isinstance(item, APPLIED_WORKLOADS) for item in items
+    )
     if not holds_room:
         return items
     may_need_room = any(
-        isinstance(write.new, APPLIED) and (write.old is None or write.changes_spec)
+        isinstance(write.new, APPLIED_WORKLOADS) and (write.old is None or write.changes_spec)
         for write in plan.sync.writes.values()
     )
     if not may_need_room:
@@ -284,7 +290,7 @@ def _unread_deletions(change: ManifestChange, plan: ApplyPlan) -> Iterator[Write
     for key, manifest in change.base.documents.items():
         if key in change.manifests.documents or plan.manifests.hook_rules.events(manifest.item):
             continue
-        tool = change.base.deployer(key).tool or plan.release.deploy_tool
+        tool = change.base.deployer(key).tool or plan.release_owners.deploy_tool
         prunes = tool.keeps_releases if change.prune is None else change.prune
         options = ObjectOptions(plan.before, None, last=manifest.item)
         name = ObjectName(*key)

@@ -43,7 +43,7 @@ def find_unknown_removals(keeping: ApplyPlan, change: ManifestChange) -> Unknown
     removing = plan_apply(change, keeping.before, keeping.sync.release, assume_removal=True)
     target_pairs = zip(keeping.targets, removing.targets, strict=False)
     may_lose_fields = [
-        str(if_kept.shown)
+        str(if_kept.shown_name)
         for if_kept, if_removed in target_pairs
         if _differ_in_fields(if_kept, if_removed)
     ]
@@ -104,7 +104,7 @@ def _rows_on_deletions(
         options = "--prune or --no-prune" if change.base else "--base, --prune or --no-prune"
         yield Row(
             Label.UNSURE,
-            f"whether {keeping.release.deploy_tool.name} deletes {join_names(unprotected)}, "
+            f"whether {keeping.release_owners.deploy_tool.name} deletes {join_names(unprotected)}, "
             f"which the manifests no longer have: use {options}",
         )
 

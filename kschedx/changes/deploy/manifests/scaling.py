@@ -77,18 +77,18 @@ class Scaling(Record):
         """Whether the workload has no pods until its autoscaler finds work for them."""
         return self.now == 0 and self.applied == 0 and self.final > 0
 
-    def drop(self, name: ObjectName) -> str:
+    def describe_drop(self, name: ObjectName) -> str:
         """Return the clause that says how far the replicas drop."""
         return f"{name} would drop from {self.now} to {format_count(self.applied, 'replica')}"
 
     @property
-    def afterwards(self) -> str:
+    def clause_after_drop(self) -> str:
         """A clause on what follows the drop."""
         if self.why_off:
             return f"it stays there, because {self.why_off}"
         return f"{self.limits.scaler} then has to scale it up again"
 
-    def tested_with(self, subject: str) -> str:
+    def describe_tested_replicas(self, subject: str) -> str:
         """Return a clause on why the workload `subject` is tested with `final`, not `applied`."""
         replicas = format_count(self.final, "replica")
         scaler = self.limits.scaler
@@ -208,7 +208,7 @@ class Scalers(Record, dict=True):
         shows_owned_fields = owners.own is not None
         if not owners.server_side or shows_owned_fields:
             return False
-        in_last_manifest = _replicas_in_manifest(before, self.sync.last)
+        in_last_manifest = _replicas_in_manifest(before, self.sync.last_applied)
         in_new_manifest = _replicas_in_manifest(before, self.sync.manifests.written)
         return in_new_manifest is None and in_last_manifest != replicas_of(before)
 

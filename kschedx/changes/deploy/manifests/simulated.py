@@ -20,14 +20,14 @@ from kschedx.base.record import Record, cached_property, field, replace
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.deploy.target import (
     CHANGED,
+    KINDS_WITH_PODS,
     MAX_ROLLOUTS_WITH_ARRIVALS,
     NEW,
     SAME,
     SCALED,
-    WITH_PODS,
     Target,
     changes_only_images,
-    only_grows,
+    only_raises_resources,
     start_obstacles,
     workloads_of,
 )
@@ -79,7 +79,7 @@ from kschedx.replay.simulate.sampling import sample_effects
 from kschedx.replay.simulate.scenario import Scenario
 from kschedx.replay.simulate.world import World
 
-_CREATED_IN_SIMULATION = frozenset({*WITH_PODS, PersistentVolumeClaim})
+_CREATED_IN_SIMULATION = frozenset({*KINDS_WITH_PODS, PersistentVolumeClaim})
 """The kinds of objects that the simulation creates itself, so that controllers react."""
 _START_SECONDS = 120
 """An upper bound on the time that a simulated pod takes to start, without its stated delays."""
@@ -112,9 +112,9 @@ class ManifestApply(Scenario, kw_only=True):
             refusals = list(_refusals_of(target, admission, plane))
             certain = {refusal.message: refusal for refusal in refusals if refusal.is_certain}
             if certain:
-                refused[target.shown] = tuple(certain.values())
+                refused[target.shown_name] = tuple(certain.values())
             elif refusals:
-                doubts[target.shown] = refusals[0]
+                doubts[target.shown_name] = refusals[0]
         return cls(plane, cluster, plan=plan, refused=refused, doubts=doubts)
 
     def simulate(self, choices: Choices | None = None) -> SimulatedApply:
@@ -123,8 +123,8 @@ class ManifestApply(Scenario, kw_only=True):
     def change(self) -> Change:
         """Return the steps that create and scale workloads, and then roll out `rolling`."""
         release = self.control_plane.server
-        growing = list(self.simulated(NEW, SCALED))
-        written = (*self.plan.without_new_pods, *growing)
+        growing = list(self.simulated_targets(NEW, SCALED))
+        written = (*self.plan.targets_without_new_pods, *growing)
         claims = self.plan.manifests.objects.all(PersistentVolumeClaim).values()
         admission = Admission(self.snapshot, release)
         bare_pods = [target.item for target in growing if isinstance(target.item, Pod)]
@@ -147,13 +147,13 @@ class ManifestApply(Scenario, kw_only=True):
             setup=(CreateClaims(tuple(apply_defaults(claim, release) for claim in claims)),),
         )
 
-    def simulated(self, *changes: str) -> Iterator[Target]:
+    def simulated_targets(self, *changes: str) -> Iterator[Target]:
         """Yield the targets whose `change` is one of `changes`, such as NEW.
 
         Targets whose pods are rejected or cannot be simulated are left out.
         """
         for target in self.plan.targets:
-            if target.change not in changes or target.shown in self.refused:
+            if target.change not in changes or target.shown_name in self.refused:
                 continue
             if not target.why_not_simulated:
                 yield target
@@ -176,7 +176,7 @@ class SimulatedApply(Record, dict=True):
 
         A scale-down is such a change. For what new pods do to other workloads, see `effects_of`.
         """
-        owners = {target.owner for target in self.plan.without_new_pods}
+        owners = {target.owner for target in self.plan.targets_without_new_pods}
         reader = replace(self.result.reader, subjects=owners)
         effects = map(reader.effect, sorted(owners & self.world.store.workloads.keys()))
         return tuple(effect for effect in effects if not effect.disruptions)
@@ -237,24 +237,24 @@ class SimulatedApply(Record, dict=True):
                 yield pod.name
 
     @cached_property
-    def by_name(self) -> Mapping[ObjectName, Target]:
+    def targets_by_name(self) -> Mapping[ObjectName, Target]:
         """The targets by the kind and name that their manifests have."""
-        return {target.shown: target for target in self.targets}
+        return {target.shown_name: target for target in self.targets}
 
     @cached_property
-    def by_pod(self) -> Mapping[str, Target]:
+    def targets_by_pod(self) -> Mapping[str, Target]:
         """A map from each pod's "namespace/name" to its workload in the manifests."""
         return {live.key: target for target in self.targets for live in self.pods(target)}
 
     @property
     def new_or_scaled(self) -> Iterator[Target]:
         """The simulated workloads that the manifests create or scale up."""
-        return self.scenario.simulated(NEW, SCALED)
+        return self.scenario.simulated_targets(NEW, SCALED)
 
     @property
     def changed(self) -> Iterator[Target]:
         """The simulated workloads whose rollouts are still to come."""
-        return self.scenario.simulated(CHANGED)
+        return self.scenario.simulated_targets(CHANGED)
 
     @property
     def after(self) -> Snapshot:
@@ -277,7 +277,7 @@ class SimulatedApply(Record, dict=True):
         Normally this is `self`. If some new pods do not run, the rollouts may free capacity for
         them. Then it is `rolled_out`, provided that all pods of the changed workloads run there.
         """
-        if self.all_run(self.new_or_scaled) or all(map(only_grows, self.changed)):
+        if self.all_run(self.new_or_scaled) or all(map(only_raises_resources, self.changed)):
             return self
         return self.rolled_out if self.rolled_out.all_run(self.changed) else self
 
@@ -290,12 +290,12 @@ class SimulatedApply(Record, dict=True):
         )
 
     @cached_property
-    def room_to_spare(self) -> CapacityProof:
+    def capacity_proof(self) -> CapacityProof:
         """A quick test of whether the cluster has enough spare capacity for a rollout to complete.
 
         A rollout that passes the test does not have to be simulated.
         """
-        extra = extra_pods(self.control_plane, self.after) if self.tests_arrivals else None
+        extra = extra_pods(self.control_plane, self.after) if self.tests_arriving_pods else None
         return CapacityProof(self.control_plane, self.after, extra)
 
     @cached_property
@@ -306,23 +306,25 @@ class SimulatedApply(Record, dict=True):
     @cached_property
     def proved_rollouts(self) -> Collection[ObjectName]:
         """The changed workloads whose current and later rollouts are certain to complete."""
-        return {target.shown for target in self.changed if self._is_certain_to_roll(target)}
+        return {target.shown_name for target in self.changed if self._is_certain_to_roll(target)}
 
     def _is_certain_to_roll(self, target: Target) -> bool:
         workload = target.rollable
-        is_simple_change = changes_only_images(target) and target.shown not in self.start_obstacles
+        is_simple_change = (
+            changes_only_images(target) and target.shown_name not in self.start_obstacles
+        )
         if workload is None or not is_simple_change:
             return False
-        return not self.is_slow(workload) and self.room_to_spare.proves(workload)
+        return not self.may_miss_deadline(workload) and self.capacity_proof.proves(workload)
 
-    def is_slow(self, item: Rollable) -> bool:
+    def may_miss_deadline(self, item: Rollable) -> bool:
         """Return whether a workload's pods start so slowly that a rollout may miss its deadline."""
         settings = start_settings_of(item, self.before)
         delay = item.min_ready_seconds + (settings.delay_seconds if settings else 0)
         return delay + _START_SECONDS > (item.progress_deadline or math.inf)
 
     @property
-    def tests_arrivals(self) -> bool:
+    def tests_arriving_pods(self) -> bool:
         """Whether there are few enough rollouts to test each with other pods arriving during it."""
         return len(list(self.changed)) <= MAX_ROLLOUTS_WITH_ARRIVALS
 
@@ -337,9 +339,9 @@ def _refusals_of(
     """
     item = target.item
     cluster = admission.snapshot
-    reporter = recorded_for(target, cluster)
+    reporter = reporting_workload_of(target, cluster)
     if target.change != SAME:
-        yield from plane.refusals.of(item, admission, reporter)
+        yield from plane.refusals.for_workload(item, admission, reporter)
         return
     if target.workload is not None and not target.why_not_simulated:
         causes = workload_state(cluster, target.workload, admission.server).not_created
@@ -347,12 +349,12 @@ def _refusals_of(
     yield from filter(None, [plane.refusals.reported(reporter, item, cluster)])
 
 
-def recorded_for(target: Target, cluster: Snapshot) -> Owner:
+def reporting_workload_of(target: Target, cluster: Snapshot) -> Owner:
     """Return the workload on which the cluster records refusals of a target's pods.
 
     For a CronJob that has Jobs, that is its last Job. Otherwise it is the target itself.
     """
-    name = target.shown
+    name = target.shown_name
     cron_job = cluster.get(CronJob, f"{name.namespace}/{name.name}")
     jobs = (
         jobs_of(cron_job, cluster)

@@ -21,21 +21,21 @@ from kschedx.model.api.served_kinds import served_kinds
 from kschedx.model.api.storage import PersistentVolumeClaim, StorageClass
 from kschedx.model.api.validation import ValidationFault
 from kschedx.model.cluster.references import ObjectName
-from kschedx.model.ecosystem.deploy_tools import UNKNOWN, DeployTool
+from kschedx.model.ecosystem.deploy_tools import UNKNOWN_TOOL, DeployTool
 from kschedx.model.snapshot.admission.field_owners import (
     FieldOwners,
-    applier_of,
     deployer_of,
     field_owners,
+    server_side_manager_of,
 )
 from kschedx.model.snapshot.admission.object_options import ObjectOptions
 from kschedx.model.snapshot.files.manifest import Manifest
 from kschedx.model.snapshot.files.manifests import Manifests
-from kschedx.model.snapshot.kinds import APPLIED
+from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
-from kschedx.replay.apiserver.apply import Method
+from kschedx.replay.apiserver.apply import WriteMethod
 from kschedx.replay.apiserver.errors import RefusedError
-from kschedx.replay.apiserver.named import Named, kind_in
+from kschedx.replay.apiserver.named import RequestedObject, kind_of_manifest
 from kschedx.replay.apiserver.server import Server
 from kschedx.replay.apiserver.write import Write
 
@@ -45,7 +45,7 @@ _SENT_AS_WRITTEN_BY_FLUX: Final = ("APIService", "ClusterRole", "CustomResourceD
 """The built-in kinds that client-go has no type for, or that Flux exempts from its conversion."""
 
 
-class Senders(Record, dict=True):
+class DryRunMethods(Record, dict=True):
     """Works out how to send each manifest in a dry run on a real API server.
 
     The dry run must look like a request of the deploy tool, with its field manager and its labels.
@@ -55,7 +55,9 @@ class Senders(Record, dict=True):
     stored: Snapshot
     manifests: Manifests
 
-    def method_for(self, manifest: Manifest, old: Object | None, method: Method) -> Method:
+    def method_for(
+        self, manifest: Manifest, old: Object | None, method: WriteMethod
+    ) -> WriteMethod:
         """Return `method` with the deploy tool's field manager, force flag and added metadata.
 
         `old` is the manifest's object in the cluster; None if the object is new.
@@ -74,9 +76,10 @@ class Senders(Record, dict=True):
             method,
             tool=tool,
             server_side=server_side,
-            manager=tool.manager or applier_of(self.stored.original(example) if example else None),
+            manager=tool.manager
+            or server_side_manager_of(self.stored.original(example) if example else None),
             forces_conflicts=not tool.stops_at_conflicts,
-            marks=None if is_hook else _metadata_added_by(tool, example),
+            added_metadata=None if is_hook else _metadata_added_by(tool, example),
         )
 
     def _object_that_shows_tool(self, manifest: Manifest, old: Object | None) -> Object | None:
@@ -85,8 +88,8 @@ class Senders(Record, dict=True):
         That is `old` if it is a workload or names its tool. Otherwise it is a workload of the
         same release, application or folder, if the cluster has one.
         """
-        shows_tool = old and deployer_of(old, self.stored).deploy_tool is not UNKNOWN
-        if shows_tool or isinstance(old, APPLIED):
+        shows_tool = old and deployer_of(old, self.stored).deploy_tool is not UNKNOWN_TOOL
+        if shows_tool or isinstance(old, APPLIED_WORKLOADS):
             return old
         return self._workload_by_deployer.get(self.manifests.deployer(manifest.key).name, old)
 
@@ -95,7 +98,9 @@ class Senders(Record, dict=True):
         """A map from the name of each release, application or folder to a stored workload of it."""
         workloads: dict[str, Object] = {}
         for item in self.manifests.items:
-            is_workload = isinstance(item, APPLIED) and not self.manifests.hook_rules.events(item)
+            is_workload = isinstance(
+                item, APPLIED_WORKLOADS
+            ) and not self.manifests.hook_rules.events(item)
             if is_workload and (old := self.stored.get(type(item), key_of(item))):
                 deployer = self.manifests.deployer(ObjectName.of(item).parts)
                 workloads.setdefault(deployer.name, old)
@@ -112,17 +117,17 @@ class Sync(Record, dict=True):
     """The version of Kubernetes that the API server has."""
     base: Manifests | None = None
     """The manifests that were applied last, if they are known."""
-    method: Method = Method(may_fill_in=True)
+    method: WriteMethod = WriteMethod(may_replace_variables=True)
     """How the manifests are sent, as far as the user has said so or a default applies."""
-    tool: DeployTool = UNKNOWN
+    tool: DeployTool = UNKNOWN_TOOL
     """The tool that has deployed the workloads."""
-    answered: Mapping[ObjectName, Write] | None = None
+    known_writes: Mapping[ObjectName, Write] | None = None
     """The result for `writes`, if it is known already; None if the requests have to be replayed."""
     pruned: Collection[Object] = ()
     """The stored objects that the tool deletes, because the manifests no longer have them."""
 
     @property
-    def last(self) -> Snapshot:
+    def last_applied(self) -> Snapshot:
         """The objects of the manifests that were applied last; empty if `base` is None."""
         return self.base.written if self.base else Snapshot()
 
@@ -139,7 +144,7 @@ class Sync(Record, dict=True):
         last = self.base.documents.get(manifest.key) if self.base else None
         return ObjectOptions(self.stored, old, manifest.item, last.item if last else None)
 
-    def _method_for(self, manifest: Manifest, old: Object | None, tool: DeployTool) -> Method:
+    def _method_for(self, manifest: Manifest, old: Object | None, tool: DeployTool) -> WriteMethod:
         """Return how `tool` sends a manifest: with an apply or a replace, server-side or not.
 
         The object's options can ask for a server-side apply, unless the user has ruled that out.
@@ -163,12 +168,14 @@ class Sync(Record, dict=True):
 
         If the tool deletes an object and creates it again, the write's `old` is None.
         """
-        if self.answered is not None:
-            return self.answered
+        if self.known_writes is not None:
+            return self.known_writes
         server = self._new_server()
         documents = self.manifests.documents.values()
         deployed = [
-            manifest for manifest in documents if self.manifests.hook_rules.runs(manifest.item)
+            manifest
+            for manifest in documents
+            if self.manifests.hook_rules.is_deployed(manifest.item)
         ]
         in_order = sorted(deployed, key=lambda manifest: manifest.kind not in _POLICIES)
         writes = dict(self._write_all(in_order, server))
@@ -179,14 +186,14 @@ class Sync(Record, dict=True):
         ]
         return writes | dict(self._write_all(refused, server))
 
-    def written_again(self, names: Collection[ObjectName]) -> dict[ObjectName, Write]:
+    def replay_writes(self, names: Collection[ObjectName]) -> dict[ObjectName, Write]:
         """Replay only the manifests with these names, and return their writes."""
         documents = [self.manifests.documents[name.parts] for name in sorted(names)]
         return dict(self._write_all(documents, self._new_server()))
 
     @cached_property
-    def _senders(self) -> Senders:
-        return Senders(self.stored, self.manifests)
+    def _senders(self) -> DryRunMethods:
+        return DryRunMethods(self.stored, self.manifests)
 
     def _new_server(self) -> Server:
         """Return a model of the API server that has not received any of the manifests yet."""
@@ -218,8 +225,8 @@ class Sync(Record, dict=True):
         named = as_named(manifest)
         item = manifest.item
         old = server.stored(named)
-        tool = deployer_of(old, self.stored).deploy_tool if old else UNKNOWN
-        if tool is UNKNOWN and not isinstance(old, APPLIED):
+        tool = deployer_of(old, self.stored).deploy_tool if old else UNKNOWN_TOOL
+        if tool is UNKNOWN_TOOL and not isinstance(old, APPLIED_WORKLOADS):
             tool = self.tool
         tool = self.manifests.deployer(manifest.key).tool or tool
         last = self.base.documents.get(manifest.key) if self.base else None
@@ -234,7 +241,7 @@ class Sync(Record, dict=True):
             drops_unknown_fields=is_flux and _is_converted_by_flux(manifest),
         )
         if self.stored.dry_runs is not None:
-            method = replace(method, sent_as=self._senders.method_for(manifest, old, method))
+            method = replace(method, dry_run_method=self._senders.method_for(manifest, old, method))
         if not self.manifests.hook_rules.deletes_first(item):
             write = server.apply(named, method, last.value if last else None)
             # An immutable field, for example, cannot be updated.
@@ -250,13 +257,13 @@ class Sync(Record, dict=True):
         return server.apply(named, method)
 
 
-def as_named(manifest: Manifest) -> Named:
+def as_named(manifest: Manifest) -> RequestedObject:
     """Return a manifest as the subject of a request: its kind, name, namespace and content."""
-    kind = kind_in(manifest.api_version, manifest.kind)
+    kind = kind_of_manifest(manifest.api_version, manifest.kind)
     value = manifest.value
     if kind.name == Node.kind_name:  # otherwise a manifest could add a node with any capacity
         value = {key: part for key, part in value.items() if key != "status"}
-    return Named(kind, manifest.item.name, manifest.item.namespace, value)
+    return RequestedObject(kind, manifest.item.name, manifest.item.namespace, value)
 
 
 def recreated_claims(writes: Iterable[Write], stored: Snapshot) -> list[PersistentVolumeClaim]:

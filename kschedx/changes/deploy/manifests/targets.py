@@ -11,13 +11,13 @@ from typing import cast
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.scaling import Scalers
 from kschedx.changes.deploy.manifests.sync import Sync
-from kschedx.changes.deploy.reloads import changes_data, reloaded_by
+from kschedx.changes.deploy.reloads import changes_data, workloads_reloaded_by
 from kschedx.changes.deploy.target import (
     CHANGED,
+    KINDS_WITH_PODS,
     NEW,
     SAME,
     SCALED,
-    WITH_PODS,
     Target,
     difference_of,
     workloads_of,
@@ -44,7 +44,7 @@ from kschedx.model.snapshot.kinds import ROLLED_OUT
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
 
-def targets(sync: Sync, others: Iterable[Target] = ()) -> tuple[Target, ...]:
+def find_targets(sync: Sync, others: Iterable[Target] = ()) -> tuple[Target, ...]:
     """Return a target for each workload and bare pod that the manifests write or affect.
 
     `others` are further targets to include. The result is sorted by Argo CD's sync wave, and then
@@ -53,12 +53,12 @@ def targets(sync: Sync, others: Iterable[Target] = ()) -> tuple[Target, ...]:
     manifests = sync.manifests
     workloads = [
         _target_of_manifest(manifest, sync)
-        for kind in WITH_PODS
+        for kind in KINDS_WITH_PODS
         for manifest in manifests.objects.all(kind).values()
     ]
     workloads = list(_with_referenced_templates(workloads, sync.stored))
     workloads = [
-        replace(target, unread=unread_owner(target.item, sync.stored))
+        replace(target, unread_controller=unread_owner(target.item, sync.stored))
         for target in _apply_autoscalers(workloads, Scalers(sync))
     ]
     workloads = _add_reloader_restarts(workloads, sync)
@@ -69,8 +69,8 @@ def targets(sync: Sync, others: Iterable[Target] = ()) -> tuple[Target, ...]:
     }
 
     def sort_key(target: Target) -> tuple[int, int]:
-        _phase, wave = manifests.wave(target.shown.parts)
-        return wave, positions.get(_kind_and_key(target.shown), 0)
+        _phase, wave = manifests.wave(target.shown_name.parts)
+        return wave, positions.get(_kind_and_key(target.shown_name), 0)
 
     return tuple(sorted(workloads, key=sort_key))
 
@@ -105,7 +105,7 @@ def _add_reloader_restarts(written: list[Target], sync: Sync) -> list[Target]:
     by_owner = {target.owner: target for target in written}
     cluster = sync.stored.with_objects(workloads_of(written))
     for write in filter(changes_data, sync.writes.values()):
-        for item in reloaded_by(write, cluster):
+        for item in workloads_reloaded_by(write, cluster):
             place = sync.manifests.documents[write.name.parts].source
             target = by_owner.get(Owner.of(item))
             if target is None:
@@ -113,7 +113,7 @@ def _add_reloader_restarts(written: list[Target], sync: Sync) -> list[Target]:
             if target.change in (SAME, SCALED):
                 restarted = with_restart_annotation(item)
                 by_owner[target.owner] = replace(
-                    target, item=restarted, change=CHANGED, reload=write.name
+                    target, item=restarted, change=CHANGED, reloaded_for=write.name
                 )
     return list(by_owner.values())
 

@@ -13,53 +13,58 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from itertools import count, islice
 from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.sync import Sync
+from kschedx.changes.deploy.operated.gaps import (
+    SetsByPrefix,
+    shrinks,
+    why_partly_modelled,
+    why_pods_are_unknown,
+)
 from kschedx.changes.deploy.operated.pod_set_change import (
     changed_fields,
     changed_template,
-    fields_left_out,
     with_image_like,
 )
 from kschedx.changes.deploy.operated.pod_sets import (
+    custom_resources_in,
+    nodes_without_pods,
     pod_sets_of,
-    resources_in,
     tied_nodes,
     tied_template,
     whole_of,
-    without_pods,
 )
 from kschedx.changes.deploy.operated.resource_change import PlannedStage, ResourceChange
 from kschedx.changes.deploy.target import CHANGED, NEW, SAME, SCALED, Target, WorkloadDifference
 from kschedx.model.api.meta import ObjectMeta, OwnerReference
-from kschedx.model.api.optional import QUEUE_LABEL
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.validation import InvalidField
 from kschedx.model.api.workloads.named_pod import NamedPod
 from kschedx.model.api.workloads.named_pods import NamedPods
 from kschedx.model.api.workloads.statefulset import StatefulSet
-from kschedx.model.cluster.operated.additions import overriding_fields, unknown_additions
 from kschedx.model.cluster.operated.places import ResourcePart
-from kschedx.model.cluster.operated.pod_requests import invalid_fields, refused_request
+from kschedx.model.cluster.operated.pod_requests import refused_request
 from kschedx.model.cluster.operated.pod_sets import PodSet
-from kschedx.model.cluster.operated.run_pods import STAGES, RunStage, overcommitted_machine
-from kschedx.model.cluster.operators import Operated, operators_of_pod
+from kschedx.model.cluster.operated.run_pods import (
+    STAGES_BY_KIND,
+    RunStage,
+    stage_of_machine_without_requests,
+)
+from kschedx.model.cluster.operators import OperatorResource, operators_of_pod
 from kschedx.model.cluster.ownership import Owner, controller_chain
 from kschedx.model.cluster.references import ObjectName
-from kschedx.model.ecosystem.operators import NO_SCALE_DOWN
-from kschedx.model.ecosystem.owner_kind import SPREAD
-from kschedx.model.ecosystem.pod_replacement import PARTS
 from kschedx.model.snapshot.custom_resources import CustomResource
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.model.snapshot.snapshot import key_of
-from kschedx.replay.simulate.named_pods import MAX_SET_SIZE, named_pods, replacement_for
-
-_Sets = Mapping[str, PodSet]
-"""Pod sets by their `prefix`, which is the name of their pods without the number."""
+from kschedx.replay.simulate.named_pods import (
+    MAX_SET_SIZE,
+    derive_operator_workloads,
+    replacement_for,
+)
 
 MAX_STAGES: Final = 30
 """Maximum number of different pods that are checked for a run, such as an Argo Workflow.
@@ -70,8 +75,8 @@ Each of them takes a simulation.
 
 def resource_changes(sync: Sync) -> tuple[ResourceChange, ...]:
     """Compare the manifests' custom resources with the cluster. Return a change for each whole."""
-    groups: dict[tuple[str, Operated], list[CustomResource]] = {}
-    for item in resources_in(sync.manifests.objects):
+    groups: dict[tuple[str, OperatorResource], list[CustomResource]] = {}
+    for item in custom_resources_in(sync.manifests.objects):
         groups.setdefault((item.namespace, whole_of(item)), []).append(item)
     planner = _Planner(sync)
     return tuple(planner.plan(whole, written) for (_, whole), written in groups.items())
@@ -84,9 +89,11 @@ class _Planner:
         self._manifests = sync.manifests
         self._sync = sync
         self._cluster = sync.stored
-        self._workloads = {Owner.of(item): item for item in named_pods(self._cluster)}
+        self._workloads = {
+            Owner.of(item): item for item in derive_operator_workloads(self._cluster)
+        }
         self._used_pod_keys = set(self._cluster.all(Pod))
-        self._pods_by_owner: dict[tuple[str, Operated | Owner], list[Pod]] = {}
+        self._pods_by_owner: dict[tuple[str, OperatorResource | Owner], list[Pod]] = {}
         """The pods by namespace and custom resource, or else by namespace and direct owner."""
         for pod in self._cluster.all(Pod).values():
             controller = pod.metadata.controller
@@ -95,7 +102,7 @@ class _Planner:
                 for owner in operators_of_pod(pod, self._cluster) or (direct_owner,):
                     self._pods_by_owner.setdefault((pod.namespace, owner), []).append(pod)
 
-    def plan(self, whole: Operated, written: Sequence[CustomResource]) -> ResourceChange:
+    def plan(self, whole: OperatorResource, written: Sequence[CustomResource]) -> ResourceChange:
         """Return what happens to the pods of `whole`.
 
         `written` are the manifests of that resource and of its parts.
@@ -107,7 +114,10 @@ class _Planner:
         def is_same(item: CustomResource) -> bool:
             before = old.get(ObjectName.of(item))
             after = new[ObjectName.of(item)]
-            return before is not None and (before.spec, before.stop) == (after.spec, after.stop)
+            return before is not None and (before.spec, before.stop_mark) == (
+                after.spec,
+                after.stop_mark,
+            )
 
         # Findings name the first resource, so put changed ones first, and a whole before its parts.
         in_order = sorted(written, key=lambda item: (is_same(item), item.kind != whole.kind))
@@ -120,58 +130,71 @@ class _Planner:
         # `before` is None if there are no pods yet, or if their replacement is not modelled.
         before = self._workloads.get(Owner.of(empty))
         workload_pod_names = {pod.name for pod in before.pods} if before else set()
-        is_run = (whole.group, whole.kind) in STAGES  # such as an Argo Workflow, whose pods finish
+        is_run = (
+            whole.group,
+            whole.kind,
+        ) in STAGES_BY_KIND  # such as an Argo Workflow, whose pods finish
         staying = [] if is_run else list(_pods_outside_shrinking_sets(pods, sets, old_sets))
         other_pods = tuple(pod.key for pod in staying if pod.name not in workload_pod_names)
         change = replace(change, other_pods=other_pods)
 
         # Stop if the operator refuses the change or is paused, or if the pods cannot be derived.
-        pause = next(filter(None, (item.pause for item in new.values())), "")
-        resumes = not pause and any(item.pause for item in old.values())
+        pause = next(filter(None, (item.pause_clause for item in new.values())), "")
+        resumes = not pause and any(item.pause_clause for item in old.values())
         unchanged = all(map(is_same, written)) and not resumes
         if not unchanged and (refused := _first_refused_request(sets)):
-            return replace(change, refused=refused, without_target=CHANGED if old else NEW)
+            return replace(
+                change, refused=refused, difference_without_target=CHANGED if old else NEW
+            )
         pause_gap = f"{pause}, so the change is not rolled out" if pause else ""
-        if gap := pause_gap or _why_pods_are_unknown(written, sets, old_sets, has_pods=bool(pods)):
+        if gap := pause_gap or why_pods_are_unknown(written, sets, old_sets, has_pods=bool(pods)):
             return change if unchanged else replace(change, gap=gap)
 
         exists = all(self._cluster.get(type(item), key_of(item)) for item in written)
         suspension = next(filter(None, (pod_set.suspension for pod_set in sets)), "")
         difference: WorkloadDifference = CHANGED if suspension and not unchanged else SAME
         change = replace(
-            change, suspension=suspension, without_target=difference if exists or pods else NEW
+            change,
+            suspension=suspension,
+            difference_without_target=difference if exists or pods else NEW,
         )
         if not (unchanged and exists):
-            change = replace(change, gap=_why_partly_modelled(sets, old_sets, pods))
+            change = replace(change, gap=why_partly_modelled(sets, old_sets, pods))
         if before is not None:
             return self._plan_existing_workload(change, before, pods, old_sets, sets)
         if unchanged and exists:
             return change
         if is_run:
             return self._plan_run(change, empty, new[change.shown], pods)
-        if not pods and (stage := overcommitted_machine(sets)):
+        if not pods and (stage := stage_of_machine_without_requests(sets)):
             return replace(change, stages=(self._plan_stage(change, empty, stage),))
         return self._plan_new_pods(change, empty, pods, old_sets, sets)
 
-    def _old_resources(self, whole: Operated, namespace: str) -> dict[ObjectName, CustomResource]:
+    def _old_resources(
+        self, whole: OperatorResource, namespace: str
+    ) -> dict[ObjectName, CustomResource]:
         """Return `whole` and its parts as they are before the change.
 
         A resource is taken from the cluster, or else from the manifests that were applied last.
         """
         return {
             ObjectName.of(item): item
-            for snapshot in (self._sync.last, self._cluster)
-            for item in resources_in(snapshot)
+            for snapshot in (self._sync.last_applied, self._cluster)
+            for item in custom_resources_in(snapshot)
             if item.namespace == namespace and whole_of(item) == whole
         }
 
     def _existing_pods(
-        self, whole: Operated, resource: CustomResource, sets: Sequence[PodSet]
+        self, whole: OperatorResource, resource: CustomResource, sets: Sequence[PodSet]
     ) -> list[Pod]:
         """Return the cluster's pods of `whole`. `resource` is its manifest or that of a part."""
         # If the snapshot lacks a pod's StatefulSet, only the set's name links the pod to `whole`.
         stateful_sets = [Owner(StatefulSet.kind_name, "", pod_set.prefix) for pod_set in sets]
-        owners: list[Operated | Owner] = [whole, *stateful_sets, *self._child_resources(resource)]
+        owners: list[OperatorResource | Owner] = [
+            whole,
+            *stateful_sets,
+            *self._child_resources(resource),
+        ]
         pods: list[Pod] = []
         for owner in owners:
             pods += self._pods_by_owner.get((resource.namespace, owner), ())
@@ -182,7 +205,7 @@ class _Planner:
         change: ResourceChange,
         before: NamedPods,
         pods: Sequence[Pod],
-        old_sets: _Sets,
+        old_sets: SetsByPrefix,
         sets: Sequence[PodSet],
     ) -> ResourceChange:
         """Plan the rollout of the workload `before`. `pods` are all pods of its resource."""
@@ -198,7 +221,7 @@ class _Planner:
         all_pods = replace(sets[0], replicas=before.replicas)
         return self._plan_with_unread_parts(change, before, old_sets, all_pods)
 
-    def _child_resources(self, item: CustomResource) -> Iterator[Operated]:
+    def _child_resources(self, item: CustomResource) -> Iterator[OperatorResource]:
         """Yield the resources that own pods on behalf of `item`, such as a RayJob's RayCluster."""
         child = ResourcePart(item).rules.child
         if not child:
@@ -206,9 +229,12 @@ class _Planner:
         group, kind, suffix_pattern = child
         name_pattern = re.compile(re.escape(item.name) + suffix_pattern)
         for namespace, owner in self._pods_by_owner:
-            has_kind = isinstance(owner, Operated) and (owner.group, owner.kind) == (group, kind)
+            has_kind = isinstance(owner, OperatorResource) and (owner.group, owner.kind) == (
+                group,
+                kind,
+            )
             if has_kind and namespace == item.namespace and name_pattern.fullmatch(owner.name):
-                yield Operated(group, kind, owner.name)
+                yield OperatorResource(group, kind, owner.name)
 
     def _plan_run(
         self, change: ResourceChange, empty: NamedPods, item: CustomResource, pods: Sequence[Pod]
@@ -223,7 +249,7 @@ class _Planner:
         if item.value("suspend"):
             return change
         # Each part is a stage, or a clause on something that cannot be derived.
-        parts = list(STAGES[item.group, item.kind](item))
+        parts = list(STAGES_BY_KIND[item.group, item.kind](item))
         gaps = list(dict.fromkeys(part for part in parts if isinstance(part, str)))
         distinct_stages: dict[str, RunStage] = {}
         for part in parts:
@@ -250,7 +276,7 @@ class _Planner:
         return PlannedStage(stage, plan_set(stage.pods), best_case)
 
     def _plan_with_unread_parts(
-        self, change: ResourceChange, before: NamedPods, old_sets: _Sets, pod_set: PodSet
+        self, change: ResourceChange, before: NamedPods, old_sets: SetsByPrefix, pod_set: PodSet
     ) -> ResourceChange:
         """Plan the rollout of a resource whose parts, such as KafkaNodePools, were not read.
 
@@ -279,7 +305,11 @@ class _Planner:
         return replace(item, metadata=metadata, spec=new.spec)
 
     def _plan_rollout(
-        self, change: ResourceChange, before: NamedPods, old_sets: _Sets, sets: Sequence[PodSet]
+        self,
+        change: ResourceChange,
+        before: NamedPods,
+        old_sets: SetsByPrefix,
+        sets: Sequence[PodSet],
     ) -> ResourceChange:
         """Apply the change to the running pods, and add or remove pods as the replicas ask."""
         kept_sets = [pod_set for pod_set in sets if pod_set.replicas]
@@ -309,13 +339,13 @@ class _Planner:
             outdated = next((pod for pod in members if pod != updated[pod.name]), None)
             if outdated is not None:
                 fields = changed_fields(outdated.template, updated[outdated.name].template, pod_set)
-                change = replace(change, triggers=(*change.triggers, *fields))
+                change = replace(change, rollout_triggers=(*change.rollout_triggers, *fields))
             grows = pod_set.replicas > max(len(members), 0 if old is None else old.replicas)
             if outdated is not None or grows:
                 pods = tuple(updated.get(pod.name, pod) for pod in workload.pods)
                 change, workload = self._resize_set(change, replace(workload, pods=pods), pod_set)
                 set_by_pod |= {pod.name: pod_set for pod in _pods_in_set(workload, pod_set)}
-            elif _shrinks(pod_set, old_sets):
+            elif shrinks(pod_set, old_sets):
                 change, workload = self._resize_set(change, workload, pod_set)
         if not workload.pods:
             return change
@@ -329,8 +359,10 @@ class _Planner:
         if replaces_pods or changes_version:
             difference = CHANGED
         if set_by_pod:
-            workload = workload.selecting(set_by_pod)
-        return self._with_target(replace(change, sets=set_by_pod), workload, before, difference)
+            workload = workload.with_selected_pods(set_by_pod)
+        return self._with_target(
+            replace(change, set_by_pod=set_by_pod), workload, before, difference
+        )
 
     def _resize_set(
         self, change: ResourceChange, workload: NamedPods, pod_set: PodSet
@@ -351,7 +383,7 @@ class _Planner:
         if pod_set.replicas:
             for name in stateful_sets:
                 size = min(pod_set.replicas // pod_set.shards, MAX_SET_SIZE)
-                workload = workload.with_set_size(name, size)
+                workload = workload.with_stateful_set_size(name, size)
         replacement = replacement_for(workload)
         # Pods at the end are removed. An operator removes the highest numbers first, and a primary
         # last. Sorting by length puts "db-9" before "db-10".
@@ -378,7 +410,7 @@ class _Planner:
         change: ResourceChange,
         empty: NamedPods,
         running: Sequence[Pod],
-        old_sets: _Sets,
+        old_sets: SetsByPrefix,
         sets: Sequence[PodSet],
     ) -> ResourceChange:
         """Plan only the pods that the sets lack, for a resource whose rollout is not simulated.
@@ -390,7 +422,7 @@ class _Planner:
         set_by_pod: dict[str, PodSet] = {}
         pods_per_role: Counter[str] = Counter()
         for pod_set in sets:
-            members = [pod for pod in running if pod_set.has(pod.name, pod.labels)]
+            members = [pod for pod in running if pod_set.contains_pod(pod.name, pod.labels)]
             old = old_sets.get(pod_set.prefix)
             if old is not None and not old.replicas:
                 old = None  # this set had no pods, so another set has made the members
@@ -413,7 +445,7 @@ class _Planner:
                     change, pod_set, pod_set.replicas - len(members), None
                 )
             else:
-                nodes = without_pods(nodes, members)
+                nodes = nodes_without_pods(nodes, members)
                 change, added = self._make_pods(change, pod_set, len(nodes), None)
                 added = [
                     replace(pod, template=tied_template(pod_set, pod.template, node))
@@ -424,7 +456,7 @@ class _Planner:
         if not new_pods:
             return change
         # The unary plus drops the roles that have no pods.
-        change = replace(change, sets=set_by_pod, sizes=+pods_per_role)
+        change = replace(change, set_by_pod=set_by_pod, sizes=+pods_per_role)
         return self._with_target(change, replace(empty, pods=tuple(new_pods)), None, NEW)
 
     def _with_target(
@@ -476,92 +508,23 @@ class _Planner:
 
 
 def _pods_in_set(workload: NamedPods, pod_set: PodSet) -> list[NamedPod]:
-    return [pod for pod in workload.pods if pod_set.has(pod.name, pod.labels)]
+    return [pod for pod in workload.pods if pod_set.contains_pod(pod.name, pod.labels)]
 
 
 def _pod_names_in_sets(workload: NamedPods, sets: Sequence[PodSet]) -> set[str]:
     return {pod.name for pod_set in sets for pod in _pods_in_set(workload, pod_set)}
 
 
-def _shrinks(pod_set: PodSet, old_sets: _Sets) -> bool:
-    return pod_set.replicas < old_sets.get(pod_set.prefix, pod_set).replicas
-
-
 def _pods_outside_shrinking_sets(
-    pods: Sequence[Pod], sets: Sequence[PodSet], old_sets: _Sets
+    pods: Sequence[Pod], sets: Sequence[PodSet], old_sets: SetsByPrefix
 ) -> Iterator[Pod]:
     """Yield the pods that do not belong to a set which loses replicas."""
-    shrinking = [pod_set for pod_set in sets if _shrinks(pod_set, old_sets)]
+    shrinking = [pod_set for pod_set in sets if shrinks(pod_set, old_sets)]
     for pod in pods:
-        if not any(pod_set.has(pod.name, pod.labels) for pod_set in shrinking):
+        if not any(pod_set.contains_pod(pod.name, pod.labels) for pod_set in shrinking):
             yield pod
 
 
 def _first_refused_request(sets: Sequence[PodSet]) -> InvalidField | None:
     """Return the first resource request that the operator's webhook refuses; None if none is."""
     return next(filter(None, (refused_request(pod_set.place) for pod_set in sets)), None)
-
-
-def _why_pods_are_unknown(
-    written: Sequence[CustomResource], sets: Sequence[PodSet], old_sets: _Sets, *, has_pods: bool
-) -> str:
-    """Return why the pods cannot be derived from these resources; empty if they can."""
-    for item in written:
-        for path in item.unreadable_paths():
-            return f"the value of {path} is not valid"
-        # "{{" is left from a Helm template, except in Argo, which writes parameters in that way.
-        if "{{" in repr(item.spec) and item.group != "argoproj.io":
-            return "it must be rendered first"
-        if QUEUE_LABEL in item.metadata.labels:
-            return "Kueue decides when its pods are created"
-    for pod_set in sets:
-        place = pod_set.place
-        rules = place.rules
-        for invalid in invalid_fields(place):
-            return f"the value of {invalid} is not valid"
-        for name in overriding_fields(place):
-            return f"its {name} is not modelled"
-        if reason := _why_shrinking_is_unknown(pod_set, old_sets):
-            return reason
-        inherits = rules.own_template and place.value(rules.own_template) is None
-        if inherits and not pod_set.inherited and not has_pods:
-            kind = PARTS[place.resource.group, place.resource.kind][0]
-            return f"it inherits its placement from a {kind} that was not read"
-    return ""
-
-
-def _why_shrinking_is_unknown(pod_set: PodSet, old_sets: _Sets) -> str:
-    """Return why it is unknown what the operator does with a smaller set; empty if it is known."""
-    old = old_sets.get(pod_set.prefix, pod_set)
-    place = pod_set.place
-    if pod_set.replicas and _shrinks(pod_set, old_sets) and not place.resource.known.scales_down:
-        return NO_SCALE_DOWN
-    loses_shards = place.rules.may_keep_shards and pod_set.shards < old.shards
-    shards_grow = pod_set.replicas // pod_set.shards > old.replicas // old.shards
-    if loses_shards and (shards_grow or pod_set.spec != old.spec):
-        return "its operator may delete or keep the shards that it removes"
-    return ""
-
-
-def _why_partly_modelled(sets: Sequence[PodSet], old_sets: _Sets, pods: Sequence[Pod]) -> str:
-    """Return a clause on a field whose effect on the pods is not modelled; empty if there is none.
-
-    Some fields make the operator add something unknown to the pods. Such a field does not count if
-    the resource has it both before and after the change, and one of the running `pods` shows it.
-    """
-    for pod_set in sets:
-        new_additions = set(unknown_additions(pod_set.place, pod_set.spec))
-        running = next((pod for pod in pods if pod_set.has(pod.name, pod.labels)), None)
-        old = old_sets.get(pod_set.prefix, pod_set)
-        if running and (names := fields_left_out(running, old_sets.get(pod_set.prefix), pod_set)):
-            return f"a change of its field {names[0]} is not modelled"
-        for name in overriding_fields(old.place):
-            return f"its former {name} is not modelled"
-        old_additions = set(unknown_additions(old.place, old.spec))
-        shown_by_pod = new_additions & old_additions if running else set()
-        if old.spec.get(SPREAD) != pod_set.spec.get(SPREAD):
-            # The pod's spread constraints are replaced, and lose what the operator has added.
-            shown_by_pod = {path for path in shown_by_pod if not path.startswith(SPREAD)}
-        if unknown := (new_additions | old_additions) - shown_by_pod:
-            return f"its field {re.split('[./]', min(unknown))[-1]} is not modelled"
-    return ""

@@ -22,8 +22,8 @@ from kschedx.model.cluster.operated.places import ResourceField
 from kschedx.model.cluster.operated.pod_sets import (
     REQUIRED,
     PodSet,
-    main_index,
-    placement_in,
+    main_container_index,
+    with_placement_of,
     with_value,
 )
 from kschedx.model.ecosystem.owner_kind import (
@@ -37,7 +37,7 @@ from kschedx.model.ecosystem.owner_kind import (
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.files.convert import convert
 
-Plain = dict[str, Any]
+JsonObject = dict[str, Any]
 """A pod spec or a container as plain JSON values."""
 
 _WITH_PLACEMENT: Final = {setting.partition(".")[0] for setting in PLACEMENT}
@@ -62,8 +62,8 @@ def changed_template(template: PodTemplate, old: PodSet | None, new: PodSet) -> 
     # Add the operator's known defaults only if there are two sets to compare. Otherwise a pod that
     # has got other defaults from its operator would seem to change.
     if old is not None:
-        old = old.completed
-        new = new.completed
+        old = old.with_operator_additions
+        new = new.with_operator_additions
     for setting in (*PLACEMENT, *_OTHER_SETTINGS):
         in_pod = value_at(spec, setting)
         new_value = value_at(new.spec, setting)
@@ -123,13 +123,13 @@ def changed_fields(
     new = as_document(after.spec)
     for setting in PLACEMENT:
         if value_at(old, setting) != value_at(new, setting):
-            yield from pod_set.translate(tuple(setting.split(".")))
+            yield from pod_set.fields_for_pod_path(tuple(setting.split(".")))
     old_resources = [container.resources for container in before.spec.containers]
     new_resources = [container.resources for container in after.spec.containers]
     if old_resources != new_resources:
-        yield from pod_set.translate(("containers", RESOURCES))
+        yield from pod_set.fields_for_pod_path(("containers", RESOURCES))
     for scalar in (Scalar.IMAGE, Scalar.VERSION):
-        yield from pod_set.top.fields(pod_set.top.scalar(scalar))
+        yield from pod_set.top.fields(pod_set.top.path_of_scalar(scalar))
 
 
 def _pod_lacks_setting(setting: str, in_pod: Any, new: PodSet) -> bool:
@@ -141,7 +141,7 @@ def _pod_lacks_setting(setting: str, in_pod: Any, new: PodSet) -> bool:
         return False
     if generated is not None and not generated.in_every_pod:
         # A running pod may lack the generated term, so compare only what the resource states.
-        wanted = value_at(placement_in((*new.inherited, new.place), {}), setting)
+        wanted = value_at(with_placement_of((*new.inherited, new.place), {}), setting)
         generated = None
     if setting != ANTI_AFFINITY or generated is None:
         return bool(wanted) and not _contains(in_pod, wanted)
@@ -187,8 +187,8 @@ def _merge_setting(setting: str, in_pod: Any, old_value: Any, new_value: Any) ->
 
 
 def _update_containers(
-    in_pod: list[Plain], group: str, old: PodSet | None, new: PodSet
-) -> list[Plain]:
+    in_pod: list[JsonObject], group: str, old: PodSet | None, new: PodSet
+) -> list[JsonObject]:
     """Return a pod's containers after its set changes from `old` to `new`.
 
     `group` is "containers" or "initContainers". A container that neither set states was added by
@@ -206,7 +206,9 @@ def _update_containers(
             if old is None and stated.get(RESOURCES) == new.place.rules.default_resources:
                 stated = with_value(stated, RESOURCES, None)  # the manifest states no resources
             changed = _update_container(container, before, stated)
-            is_main = group == "containers" and index == main_index(in_pod, new.place.rules)
+            is_main = group == "containers" and index == main_container_index(
+                in_pod, new.place.rules
+            )
             result.append(_with_selected_image(changed, old, new) if is_main else changed)
         elif name not in old_by_name:
             result.append(container)
@@ -219,20 +221,22 @@ def _update_containers(
     return [next(reordered) if item.get("name") in new_order else item for item in result]
 
 
-def _stated_containers(pod_set: PodSet, group: str, in_pod: list[Plain]) -> dict[str, Plain]:
+def _stated_containers(
+    pod_set: PodSet, group: str, in_pod: list[JsonObject]
+) -> dict[str, JsonObject]:
     """Return the containers that a set states, by the names that they have in a running pod."""
     stated = pod_set.spec.get(group, [])
     names = [container.get("name", "") for container in stated]
     if group == "containers" and in_pod:
-        stated_main = main_index(stated, pod_set.place.rules)
-        running_main = main_index(in_pod, pod_set.place.rules)
+        stated_main = main_container_index(stated, pod_set.place.rules)
+        running_main = main_container_index(in_pod, pod_set.place.rules)
         if all(names[stated_main] != container.get("name") for container in in_pod):
             # The operator has chosen the name of the main container.
             names[stated_main] = in_pod[running_main].get("name", "")
     return dict(zip(names, stated, strict=True))
 
 
-def _update_container(container: Plain, old: Plain | None, new: Plain) -> Plain:
+def _update_container(container: JsonObject, old: JsonObject | None, new: JsonObject) -> JsonObject:
     """Return a pod's container with the resources and the image of `new`, where these change.
 
     `old` and `new` are what the custom resource states for the container; `old` is None if unknown.
@@ -250,7 +254,7 @@ def _update_container(container: Plain, old: Plain | None, new: Plain) -> Plain:
     return container
 
 
-def _resource_amounts(container: Plain) -> dict[tuple[str, str], int]:
+def _resource_amounts(container: JsonObject) -> dict[tuple[str, str], int]:
     """Return a container's requests and limits as numbers, by keys such as ("limits", "cpu").
 
     As in Kubernetes, a missing request defaults to the limit.
@@ -263,7 +267,7 @@ def _resource_amounts(container: Plain) -> dict[tuple[str, str], int]:
     }
 
 
-def _with_selected_image(container: Plain, old: PodSet | None, new: PodSet) -> Plain:
+def _with_selected_image(container: JsonObject, old: PodSet | None, new: PodSet) -> JsonObject:
     """Return the main container with the image that the resource's image or version selects."""
     image = container.get("image", "")
     without_digest = image.partition("@")[0]
@@ -292,7 +296,7 @@ def with_image_like(template: PodTemplate, running: PodTemplate, pod_set: PodSet
     rules = pod_set.place.rules
     containers = spec["containers"]
     running_containers = as_document(running.spec)["containers"]
-    index = main_index(containers, rules)
-    image = running_containers[main_index(running_containers, rules)].get("image", "")
+    index = main_container_index(containers, rules)
+    image = running_containers[main_container_index(running_containers, rules)].get("image", "")
     containers[index] = _with_selected_image({"image": image} | containers[index], None, pod_set)
     return replace(template, spec=convert(spec, PodSpec))

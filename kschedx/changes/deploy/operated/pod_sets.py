@@ -15,35 +15,35 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.workloads.daemonset import DaemonSet, DaemonSetSpec
 from kschedx.model.cluster.daemon_pods import (
-    DaemonNodes,
+    DaemonNodeFilter,
     all_tolerations,
     pin_to_node,
     target_node_of,
 )
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.operated.places import ResourcePart, places_of
-from kschedx.model.cluster.operated.pod_sets import PodSet, placement_in, pod_set
-from kschedx.model.cluster.operators import Operated, whole_resource
+from kschedx.model.cluster.operated.pod_sets import PodSet, pod_set, with_placement_of
+from kschedx.model.cluster.operators import OperatorResource, whole_resource
 from kschedx.model.cluster.placement import HOSTNAME
 from kschedx.model.ecosystem.operators import STORAGE_NODES
 from kschedx.model.snapshot.custom_resources import TYPES, CustomResource
 from kschedx.model.snapshot.snapshot import Snapshot
 
 
-def whole_of(resource: CustomResource) -> Operated:
+def whole_of(resource: CustomResource) -> OperatorResource:
     """Return the resource that `resource` is a part of, such as a KafkaNodePool's Kafka.
 
     A resource that is not a part of another is its own whole.
     """
-    return whole_resource(Operated(resource.group, resource.kind, resource.name), resource)
+    return whole_resource(OperatorResource(resource.group, resource.kind, resource.name), resource)
 
 
-def resources_in(snapshot: Snapshot) -> Iterator[CustomResource]:
+def custom_resources_in(snapshot: Snapshot) -> Iterator[CustomResource]:
     """Yield all operators' custom resources of a snapshot."""
     return (item for kind in TYPES.values() for item in snapshot.all(kind).values())
 
 
-def pod_sets_of(resources: Sequence[CustomResource], whole: Operated) -> list[PodSet]:
+def pod_sets_of(resources: Sequence[CustomResource], whole: OperatorResource) -> list[PodSet]:
     """Return the pod sets of `whole`. `resources` are its object, if known, and those of its parts.
 
     If there are parts, such as KafkaNodePools, only these have pods.
@@ -69,15 +69,15 @@ def tied_nodes(
         # Rook skips the nodes that are cordoned or that its placement rules exclude, and leaves
         # their OSDs alone.
         places = (ResourcePart(place.resource, place.rules.shared_part), *pods.inherited, place)
-        pods = replace(pods, spec=placement_in(places, {}))
+        pods = replace(pods, spec=with_placement_of(places, {}))
         nodes = [node for node in nodes if not node.spec.unschedulable]
     is_for_named_node = place.field == STORAGE_NODES
     if is_for_named_node:
         nodes = [
             node for node in nodes if place.name in (node.name, node.metadata.labels.get(HOSTNAME))
         ]
-    eligible = DaemonNodes.of(_as_daemon_set(pods.template))
-    node_names = dict.fromkeys(node.name for node in nodes if eligible.include(NodeView(node)))
+    eligible = DaemonNodeFilter.of(_as_daemon_set(pods.template))
+    node_names = dict.fromkeys(node.name for node in nodes if eligible.includes(NodeView(node)))
     members = [pod for pod in running if _node_of(pod) in node_names]
     if on_disks and members:  # only the existing OSDs show where the disks are
         return list(map(_node_of, members)), members
@@ -88,7 +88,7 @@ def tied_nodes(
     return list(node_names), members
 
 
-def without_pods(nodes: Sequence[str], members: Sequence[Pod]) -> list[str]:
+def nodes_without_pods(nodes: Sequence[str], members: Sequence[Pod]) -> list[str]:
     """Return the nodes to which none of the pods `members` is tied."""
     occupied = set(map(_node_of, members))
     return [node for node in nodes if node not in occupied]

@@ -37,7 +37,7 @@ class ResourceChange(Record):
     """The manifests of the resource and of its parts. Findings are reported for the first one."""
     target: Target | None = None
     """The resource's pods as a workload; None if it has none, or they cannot be derived."""
-    sets: Mapping[str, PodSet] = field(default_factory=dict)
+    set_by_pod: Mapping[str, PodSet] = field(default_factory=dict)
     """The set of each pod that is new or changes, by the pod's name."""
     sizes: Mapping[str, int] = field(default_factory=dict)
     """The wanted number of pods of each role, such as "mon".
@@ -46,7 +46,7 @@ class ResourceChange(Record):
     """
     unsimulated: Mapping[str, int] = field(default_factory=dict)
     """The number of new pods beyond `MAX_SET_SIZE`, by the prefix of their set."""
-    triggers: tuple[ResourceField, ...] = ()
+    rollout_triggers: tuple[ResourceField, ...] = ()
     """The fields that start a rollout."""
     deleted: tuple[Object, ...] = ()
     """The pods and workloads that the operator removes before it creates any pod."""
@@ -62,7 +62,7 @@ class ResourceChange(Record):
     """The stages of a run such as a Workflow. Each is checked alone, and `target` is then None."""
     suspension: str = ""
     """The field that stops some or all pods for now, such as "spec.suspend: true"."""
-    without_target: WorkloadDifference = SAME
+    difference_without_target: WorkloadDifference = SAME
     """Whether to report the resource as new, changed or the same if it has no target or stages."""
     refused: InvalidField | None = None
     """The field that the operator's webhook refuses."""
@@ -72,7 +72,7 @@ class ResourceChange(Record):
         return bool(self.stages) or (self.target is not None and self.target.change == NEW)
 
     @property
-    def is_rolled_by_source(self) -> bool:
+    def is_rollout_known_only_from_source(self) -> bool:
         """Whether the pods roll out in a way that is known only from the operator's source code.
 
         The simulated controller was then never compared with the real operator.
@@ -86,36 +86,38 @@ class ResourceChange(Record):
         return ObjectName.of(self.written[0])
 
     @property
-    def unchecked(self) -> str:
+    def why_unchecked(self) -> str:
         """Why the change is not checked, or only partly; empty if it is fully checked."""
         return self.gap or (_NO_CONTROLLER if self.deleted else "")
 
     @property
     def unchecked_headline(self) -> str:
-        """A clause that says how much is not checked, for the reason in `unchecked`."""
+        """A clause that says how much is not checked, for the reason in `why_unchecked`."""
         if self.deleted and not self.gap:
             return f"the rollout of {self.shown} is not checked"
         return f"{self.shown} is {'only partly' if self.stages or self.target else 'not'} checked"
 
-    def peers(self, fine: Collection[str]) -> tuple[int, str]:
+    def count_peer_pods(self, fine: Collection[str]) -> tuple[int, str]:
         """Return the total and the noun for a phrase such as "1 of 3 mon pods".
 
         `fine` names the pods without a problem. The total is that of the roles in which some pod
         has a problem, or else that of all roles.
         """
-        roles = sorted({pod_set.role for name, pod_set in self.sets.items() if name not in fine})
+        roles = sorted(
+            {pod_set.role for name, pod_set in self.set_by_pod.items() if name not in fine}
+        )
         roles = roles or sorted(self.sizes)
         noun = f"{join_names(roles)} pod" if len(roles) < len(self.sizes) else "pod"
         return sum(self.sizes[role] for role in roles), noun
 
-    def unsimulated_like(self, names: Iterable[str]) -> int:
+    def count_unsimulated_peers(self, names: Iterable[str]) -> int:
         """Return how many pods were not simulated in the sets to which the named pods belong."""
-        prefixes = {self.sets[name].prefix for name in names if name in self.sets}
+        prefixes = {self.set_by_pod[name].prefix for name in names if name in self.set_by_pod}
         return sum(self.unsimulated.get(prefix, 0) for prefix in prefixes)
 
-    def without_workload(self) -> Iterator[tuple[Object, WorkloadDifference]]:
+    def resources_without_workload(self) -> Iterator[tuple[Object, WorkloadDifference]]:
         """Yield each written resource that is checked but is not `target`, and how it changes."""
-        if self.unchecked and not self.stages:
+        if self.why_unchecked and not self.stages:
             return
         difference: WorkloadDifference
         if self.target:
@@ -123,7 +125,7 @@ class ResourceChange(Record):
         elif self.stages:
             difference = NEW
         else:
-            difference = self.without_target
+            difference = self.difference_without_target
         # A target stands for the first of the written resources.
         resources = self.written if self.target is None else self.written[1:]
         for resource in resources:
@@ -137,19 +139,21 @@ class ResourceChange(Record):
         `suspects` are the fields that may cause a problem. `waiting` names the pods without a node;
         if there are any, only their sets count. The fields that start the rollout come last.
         """
-        blamed = [self.sets[name] for name in waiting if name in self.sets] or self.sets.values()
+        blamed = [
+            self.set_by_pod[name] for name in waiting if name in self.set_by_pod
+        ] or self.set_by_pod.values()
         distinct_sets = {id(pod_set): pod_set for pod_set in blamed}.values()
         fields: list[SuspectField] = []
         for pod_set in distinct_sets:
             for suspect in suspects:
                 fields += _resource_fields_for(suspect, pod_set)
-        return (*fields, *map(_as_suspect, self.triggers))
+        return (*fields, *map(_as_suspect, self.rollout_triggers))
 
 
 def _resource_fields_for(suspect: SuspectField, pod_set: PodSet) -> Iterable[SuspectField]:
     """Return the resource's fields that set `suspect` for the pods of one set."""
     if suspect.in_pod:
-        return map(_as_suspect, pod_set.translate(suspect.path))
+        return map(_as_suspect, pod_set.fields_for_pod_path(suspect.path))
     if suspect.path[-1] == REPLICAS:
         return map(_as_suspect, pod_set.fields(REPLICAS))
     return (suspect,)
@@ -172,12 +176,16 @@ class PlannedStage(Record):
     """The change with the pods of `stage.best_case`; None if the stage has no best case."""
 
 
-def limits(changes: Sequence[ResourceChange], failing: Collection[ObjectName]) -> Iterator[str]:
+def coverage_notes(
+    changes: Sequence[ResourceChange], failing: Collection[ObjectName]
+) -> Iterator[str]:
     """Yield notes for the user on what the check of these custom resources does not cover.
 
     `failing` names the resources that have an error. Most notes qualify a pass, and omit them.
     """
-    if from_source := [str(change.shown) for change in changes if change.is_rolled_by_source]:
+    if from_source := [
+        str(change.shown) for change in changes if change.is_rollout_known_only_from_source
+    ]:
         yield f"the rollout of {join_names(from_source)} is known only from the operator's source"
     for change in changes:
         if change.removed:

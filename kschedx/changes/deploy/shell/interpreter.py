@@ -1,9 +1,9 @@
 """Goes through the statements of a shell script in the order in which bash would run them.
 
 It expands variables and loops for `kschedx try`, and follows `&&`, `|| true` and `set -e`. Nothing
-is really executed: each kubectl or Helm command goes to a `Runner`, which says whether it succeeds.
-The first runner is a "rehearsal" without a cluster, which only finds the lines that cannot be read.
-Later runners simulate the commands.
+is really executed: each kubectl or Helm command goes to a `CommandRunner`, which says whether it
+succeeds. The first runner is a "rehearsal" without a cluster, which only finds the lines that
+cannot be read. Later runners simulate the commands.
 
 To "refuse" a line is to report that kschedx cannot read it. The interpreter then goes on, so that
 the user sees all such lines at once.
@@ -19,20 +19,20 @@ from typing import Final, TypeAlias
 from kschedx.base.errors import KschedxError
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
-from kschedx.changes.deploy.commands import Runner
+from kschedx.changes.deploy.commands import CommandRunner
 from kschedx.changes.deploy.errors import ShellError
 from kschedx.changes.deploy.shell import Line
 from kschedx.changes.deploy.shell.dates import date_output
 from kschedx.changes.deploy.shell.limits import TooLargeError
 from kschedx.changes.deploy.shell.lines import LineReader
-from kschedx.changes.deploy.shell.pipes import DISPLAYS, SEARCHES, parse_xargs
+from kschedx.changes.deploy.shell.pipes import DISPLAY_PROGRAMS, SEARCH_PROGRAMS, parse_xargs
 from kschedx.changes.deploy.shell.programs import (
     SELECT_INSTEAD,
     kubectl_arguments,
     program_of,
-    unread_program,
+    unsupported_program_error,
 )
-from kschedx.changes.deploy.shell.session import ShellSession, has_unknown
+from kschedx.changes.deploy.shell.session import ShellSession, has_unknown_value
 from kschedx.changes.deploy.shell.syntax import (
     NAME,
     UNKNOWN,
@@ -65,7 +65,7 @@ _OPTIONS: Final = {"errexit": r"([-+])(?:\w*e|\w*o errexit)", "pipefail": r"([-+
 class Interpreter:
     """One run of a script, with its variables and shell options."""
 
-    def __init__(self, values: Mapping[str, str], lines: LineReader, runner: Runner) -> None:
+    def __init__(self, values: Mapping[str, str], lines: LineReader, runner: CommandRunner) -> None:
         self._runner = runner
         self._session = ShellSession(lines, runner, self._refuse)
         self._variables = Variables(values, self._substitute, self._refuse)
@@ -239,7 +239,7 @@ class Interpreter:
     def _run_pipe(self, pipeline: Pipeline) -> _Success:
         """Run a pipe into display programs such as grep, into xargs, or into kubectl."""
         first, *others = map(self._expand, pipeline.commands)
-        if all(program_of(line.words) in DISPLAYS for line in others):
+        if all(program_of(line.words) in DISPLAY_PROGRAMS for line in others):
             return self._run_display_pipe(first, others)
         last = _receiving_command(others)
         _require_plain_output(pipeline.commands[0])
@@ -247,7 +247,7 @@ class Interpreter:
             return self._run_xargs_pipe(first, last)
         # What remains is `kubectl create ... --dry-run=client -o yaml | kubectl apply -f -`.
         manifest = None
-        if not has_unknown(first):
+        if not has_unknown_value(first):
             manifest = self._session.attempt(self._session.printed_manifest, first)
         return self._session.run(replace(last, stdin=manifest or UNKNOWN))
 
@@ -257,7 +257,7 @@ class Interpreter:
         succeeds = is_echo or self._session.run(first, must_only_read=True)
         # A pipe has the status of its last command. With pipefail, any command can make it fail.
         deciding = filters if self._options["pipefail"] else filters[-1:]
-        if any(program_of(line.words) in SEARCHES for line in deciding):
+        if any(program_of(line.words) in SEARCH_PROGRAMS for line in deciding):
             return None
         return succeeds or not self._options["pipefail"]
 
@@ -291,7 +291,7 @@ def _receiving_command(later_lines: Sequence[Line]) -> Line:
     """
     for line in later_lines:
         if program_of(line.words) != "xargs" and kubectl_arguments(line.words) is None:
-            raise unread_program(line.words, "in this pipe")
+            raise unsupported_program_error(line.words, "in this pipe")
     if len(later_lines) > 1 or later_lines[0].stdin is not None:
         raise ShellError("kschedx cannot read this pipe", "write a for loop")
     return later_lines[0]

@@ -32,7 +32,7 @@ class TooLargeError(UnreadableError):
         super().__init__(problem, "try the script in smaller parts")
 
 
-class Counted:
+class LimitedCounter:
     """A counter with a limit. `what` is the plural noun for the error, such as "commands"."""
 
     def __init__(self, limit: int, what: str) -> None:

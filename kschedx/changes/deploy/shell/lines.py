@@ -9,7 +9,7 @@ from typing import Final
 from kschedx.changes.deploy.commands import Command
 from kschedx.changes.deploy.errors import UnreadableError
 from kschedx.changes.deploy.kubectl.default_flags import default_flags
-from kschedx.changes.deploy.kubectl.query import STAND_IN
+from kschedx.changes.deploy.kubectl.query import PLACEHOLDER_OUTPUT
 from kschedx.changes.deploy.kubectl.reader import Readers, Script, read_line
 from kschedx.changes.deploy.shell import Line
 from kschedx.changes.deploy.shell.programs import CONTEXT_INSTEAD, program_of
@@ -54,7 +54,7 @@ class LineReader:
         context = script.context or self._context
         kubeconfig = script.kubeconfig or self._kubeconfig
         # STAND_IN is the made-up output of `$(kubectl get ...)` while no cluster has been read.
-        if STAND_IN in f"{context} {kubeconfig}":
+        if PLACEHOLDER_OUTPUT in f"{context} {kubeconfig}":
             raise UnreadableError("the cluster cannot come from kubectl get", CONTEXT_INSTEAD)
         self.cluster = self.cluster or (self._context or context, self._kubeconfig or kubeconfig)
         if self.cluster != (context, kubeconfig):

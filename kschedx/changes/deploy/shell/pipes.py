@@ -12,25 +12,25 @@ from typing import Final
 
 from kschedx.base.record import Record
 from kschedx.changes.deploy.errors import ShellError
-from kschedx.changes.deploy.kubectl.flags import KubectlCall, flags_in, parse_call
+from kschedx.changes.deploy.kubectl.flags import KubectlCall, parse_call, parse_flags
 from kschedx.changes.deploy.kubectl.generators import printed_manifest
-from kschedx.changes.deploy.shell.limits import Counted
+from kschedx.changes.deploy.shell.limits import LimitedCounter
 from kschedx.changes.deploy.shell.programs import (
-    READ_PROGRAMS,
+    SUPPORTED_PROGRAMS,
     kubectl_arguments,
     program_of,
-    unread_program,
+    unsupported_program_error,
 )
 
-SEARCHES: Final = ("grep", "egrep", "fgrep")
+SEARCH_PROGRAMS: Final = ("grep", "egrep", "fgrep")
 """The programs that fail if they find nothing."""
-DISPLAYS: Final = (
-    *SEARCHES,
+DISPLAY_PROGRAMS: Final = (
+    *SEARCH_PROGRAMS,
     *("base64", "cat", "column", "cut", "head", "less", "more", "sort", "tail", "tr", "uniq", "wc"),
 )
 """The programs that only filter or format text. Their output is not computed."""
 _XARGS_FLAGS: Final = "no-run-if-empty,r verbose,t max-args,n= placeholder,I="
-"""The supported flags, in the notation of `flags_in`: "long,short", and "=" for a value."""
+"""The supported flags, in the notation of `parse_flags`: "long,short", and "=" for a value."""
 _MANIFEST_INSTEAD: Final = "save the manifest and name it with -f, or use -f - <<EOF"
 
 
@@ -45,7 +45,7 @@ class Xargs(Record):
     """The value of -n, the most input items for one command; 0 for no limit."""
     runs_if_empty: bool
 
-    def commands(self, text: str, characters: Counted) -> Iterator[tuple[str, ...]]:
+    def commands(self, text: str, characters: LimitedCounter) -> Iterator[tuple[str, ...]]:
         """Yield the words of each command that xargs runs for the input `text`.
 
         `characters` limits the size of the script's expansion. Raises UnreadableError.
@@ -70,10 +70,12 @@ def parse_xargs(words: Sequence[str]) -> Xargs:
     """Parse the words after "xargs". Raise UnreadableError if the call is not supported."""
     error = ShellError("kschedx cannot read this xargs", "write xargs [-r] [-n N | -I {}] kubectl")
     # The flags of xargs end where a program such as kubectl is named.
-    start = next((i for i, word in enumerate(words) if program_of([word]) in READ_PROGRAMS), None)
+    start = next(
+        (i for i, word in enumerate(words) if program_of([word]) in SUPPORTED_PROGRAMS), None
+    )
     if start is None:
         raise error
-    call = KubectlCall("xargs", (), flags_in(words[:start], _XARGS_FLAGS, strict=True))
+    call = KubectlCall("xargs", (), parse_flags(words[:start], _XARGS_FLAGS, strict=True))
     placeholder = call.text("placeholder")
     max_args = call.number("max-args", 1)
     has_other_words = "" in call.flags  # the key of the words that are not flags
@@ -87,7 +89,7 @@ def piped_manifest(words: Sequence[str]) -> str:
     """Return what `kubectl create KIND --dry-run=client -o yaml` prints. Raises UsageError."""
     arguments = kubectl_arguments(words)
     if arguments is None:
-        raise unread_program(words, "before a pipe", _MANIFEST_INSTEAD)
+        raise unsupported_program_error(words, "before a pipe", _MANIFEST_INSTEAD)
     call = parse_call(arguments)
     is_dry_run = call.text("dry-run") in ("client", "true")
     is_printed = is_dry_run and call.text("output") in ("yaml", "json")

@@ -7,7 +7,7 @@ from typing import Final
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.words import format_count
-from kschedx.changes.deploy.errors import UnreadableError, in_line
+from kschedx.changes.deploy.errors import UnreadableError, with_line_number
 
 _MAX_PER_LINE: Final = 3
 
@@ -21,7 +21,7 @@ class Problems:
     def add(self, line: int, error: KschedxError) -> None:
         errors = self._by_line.setdefault(line, {})
         if len(errors) < _MAX_PER_LINE:
-            errors.setdefault(error.message, in_line(error, line))
+            errors.setdefault(error.message, with_line_number(error, line))
 
     def cannot_read(self, line: int, what: str, hint: str) -> None:
         """Add the error that a construct is not supported. `what` names it, as in "a subshell"."""

@@ -8,11 +8,11 @@ from collections.abc import Sequence
 from typing import Final
 
 from kschedx.changes.deploy.errors import ShellError
-from kschedx.changes.deploy.kubectl.flags import leading_arguments, shown
+from kschedx.changes.deploy.kubectl.flags import leading_arguments, safe_to_show
 
 _KUBECTL: Final = ("kubectl", "k", "oc")
 """The names that are read as kubectl: itself, its usual alias, and OpenShift's client."""
-READ_PROGRAMS: Final = (*_KUBECTL, "helm", "sleep")
+SUPPORTED_PROGRAMS: Final = (*_KUBECTL, "helm", "sleep")
 """The programs whose calls are simulated."""
 SELECT_INSTEAD: Final = "select objects with -l or --field-selector, or write out their names"
 BRANCH_INSTEAD: Final = "keep only the commands that would run"
@@ -55,14 +55,16 @@ def kubectl_arguments(words: Sequence[str]) -> list[str] | None:
     return arguments
 
 
-def unread_program(words: Sequence[str], place: str = "", hint: str = _DEFAULT_HINT) -> ShellError:
+def unsupported_program_error(
+    words: Sequence[str], place: str = "", hint: str = _DEFAULT_HINT
+) -> ShellError:
     """Return the error for a command whose program is not supported.
 
     `place` says where it is not supported, such as "in this pipe"; empty for anywhere. `hint` is
     used if the program has no hint of its own.
     """
     program = program_of(words)
-    # An unknown word may be a secret, so `shown` repeats it only if it looks like a name.
-    name = program if program in _HINT_BY_PROGRAM else shown(program)
+    # An unknown word may be a secret, so `safe_to_show` repeats it only if it looks like a name.
+    name = program if program in _HINT_BY_PROGRAM else safe_to_show(program)
     problem = f"kschedx cannot read {name} {place}".rstrip()
     return ShellError(problem, _HINT_BY_PROGRAM.get(program, hint))

@@ -11,7 +11,7 @@ from typing import Final
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.changes.deploy.commands import Command, Runner, Sleep
+from kschedx.changes.deploy.commands import Command, CommandRunner, Sleep
 from kschedx.changes.deploy.errors import UnreadableError
 from kschedx.changes.deploy.kubectl.reader import Readers, Script
 from kschedx.changes.deploy.shell.interpreter import Interpreter
@@ -19,13 +19,13 @@ from kschedx.changes.deploy.shell.limits import require_size
 from kschedx.changes.deploy.shell.lines import LineReader
 from kschedx.changes.deploy.shell.problems import Problems
 from kschedx.changes.deploy.shell.syntax import NAME, Chain, Literal, Pipeline, SimpleCommand
-from kschedx.changes.deploy.shell.variables import require_ordinary
+from kschedx.changes.deploy.shell.variables import require_unreserved_name
 
 _SHEBANG: Final = lazy_compile(r"#!.*sh[ \t]+(-[Eeux]+(o[ \t]+pipefail)?)\s")
 """Matches a first line such as "#!/bin/bash -e", and captures its shell options."""
 
 
-class _Rehearsal(Runner):
+class _Rehearsal(CommandRunner):
     """A runner that only collects commands and errors. All commands succeed, so all are reached."""
 
     is_rehearsal = True
@@ -59,7 +59,7 @@ def read_script(
     statements = _parse_source(source, problems)
     lines = LineReader(readers or Readers(), context, kubeconfig)
 
-    def expand(runner: Runner) -> None:
+    def expand(runner: CommandRunner) -> None:
         Interpreter(variables or {}, lines, runner).run(statements)
 
     rehearsal = _Rehearsal(problems)
@@ -83,7 +83,7 @@ def given_variables(options: Sequence[str], environment: Mapping[str, str]) -> d
             # The option may be a secret that was given by mistake, so the error does not show it.
             problem = f"--env number {position} is neither NAME=VALUE nor a name in the environment"
             raise UnreadableError(problem, "write --env NAME=VALUE, or export the variable first")
-        require_ordinary(name)
+        require_unreserved_name(name)
         variables[name] = value if equals else environment[name]
     return variables
 

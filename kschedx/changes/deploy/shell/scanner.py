@@ -21,7 +21,12 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record
 from kschedx.changes.deploy.errors import UnreadableError
 from kschedx.changes.deploy.shell.grammar import ShellToken, TokenKind, statements_of
-from kschedx.changes.deploy.shell.limits import MAX_OPERATORS, MAX_STEPS, Counted, require_depth
+from kschedx.changes.deploy.shell.limits import (
+    MAX_OPERATORS,
+    MAX_STEPS,
+    LimitedCounter,
+    require_depth,
+)
 from kschedx.changes.deploy.shell.problems import Problems
 from kschedx.changes.deploy.shell.syntax import (
     NAME,
@@ -104,8 +109,8 @@ class _Scanner:
         self._position = 0
         self._line = 1
         self._depth = 0
-        self._operators = Counted(MAX_OPERATORS, "commands and operators")
-        self._steps = Counted(MAX_STEPS, "words and parts of words")
+        self._operators = LimitedCounter(MAX_OPERATORS, "commands and operators")
+        self._steps = LimitedCounter(MAX_STEPS, "words and parts of words")
 
     def tokens(self, *, in_parentheses: bool = False) -> list[ShellToken]:
         """Return the tokens up to the end of the text.

@@ -1,4 +1,4 @@
-"""Turns the expanded lines of a shell script into commands, and hands them to a `Runner`.
+"""Turns the expanded lines of a shell script into commands, and hands them to a `CommandRunner`.
 
 This is where the shell interpreter of `kschedx try` meets kubectl and Helm. The runner either
 simulates the commands, or is a "rehearsal" without a cluster, which only finds the lines that
@@ -11,21 +11,21 @@ from collections.abc import Callable, Sequence
 from typing import ParamSpec, TypeVar
 
 from kschedx.base.errors import KschedxError
-from kschedx.changes.deploy.commands import Command, KnownResult, Runner
+from kschedx.changes.deploy.commands import Command, CommandRunner, KnownResult
 from kschedx.changes.deploy.errors import NoObjectError, ShellError
 from kschedx.changes.deploy.kubectl.flags import leading_arguments, parse_call
 from kschedx.changes.deploy.kubectl.query import Query, parse_query
 from kschedx.changes.deploy.kubectl.reader import ONLY_READS
 from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.shell import Line
-from kschedx.changes.deploy.shell.limits import MAX_COMMANDS, Counted
+from kschedx.changes.deploy.shell.limits import MAX_COMMANDS, LimitedCounter
 from kschedx.changes.deploy.shell.lines import LineReader
 from kschedx.changes.deploy.shell.pipes import piped_manifest
 from kschedx.changes.deploy.shell.programs import (
-    READ_PROGRAMS,
+    SUPPORTED_PROGRAMS,
     kubectl_arguments,
     program_of,
-    unread_program,
+    unsupported_program_error,
 )
 from kschedx.changes.deploy.shell.syntax import UNKNOWN
 from kschedx.replay.apiserver.errors import RefusedError
@@ -38,7 +38,7 @@ class ShellSession:
     """The kubectl and Helm commands of one run of a script. `refuse` reports an error."""
 
     def __init__(
-        self, lines: LineReader, runner: Runner, refuse: Callable[[KschedxError], None]
+        self, lines: LineReader, runner: CommandRunner, refuse: Callable[[KschedxError], None]
     ) -> None:
         self.is_skipping = False
         """Whether bash skips the current statement. Its commands are then not carried out."""
@@ -46,7 +46,7 @@ class ShellSession:
         self._runner = runner
         self._refuse = refuse
         self._repetitions = Counter[Line]()
-        self._command_counter = Counted(MAX_COMMANDS, "commands")
+        self._command_counter = LimitedCounter(MAX_COMMANDS, "commands")
 
     def attempt(
         self,
@@ -85,7 +85,7 @@ class ShellSession:
         if UNKNOWN in program_of(line.words):
             return UNKNOWN, True
         if arguments is None:
-            raise unread_program(line.words, place, hint)
+            raise unsupported_program_error(line.words, place, hint)
         if leading_arguments(arguments)[:1] != ["get"]:
             raise ShellError(f"of kubectl, only get is read {place}", hint)
         commands = self._commands_of(line)
@@ -121,15 +121,15 @@ class ShellSession:
     def _commands_of(self, line: Line) -> Sequence[Command]:
         """Return the commands of a line; none if it cannot be read."""
         program = program_of(line.words)
-        if program not in READ_PROGRAMS and UNKNOWN not in program:
-            raise unread_program(line.words)
+        if program not in SUPPORTED_PROGRAMS and UNKNOWN not in program:
+            raise unsupported_program_error(line.words)
         self._command_counter.add()
         return self.attempt(self._parse_line, line) or ()
 
     def _parse_line(self, line: Line) -> Sequence[Command]:
         """Parse a line into commands; none if the line depends on something that was refused."""
         arguments = kubectl_arguments(line.words) or []
-        if has_unknown(line):
+        if has_unknown_value(line):
             if arguments and UNKNOWN not in "".join(leading_arguments(arguments)[:1]):
                 parse_call(arguments)  # a wrong verb or flag is wrong with any value
             return ()
@@ -147,6 +147,6 @@ class ShellSession:
             return [KnownResult(line=line.number, verb=parse_call(arguments).verb, request=request)]
 
 
-def has_unknown(line: Line) -> bool:
+def has_unknown_value(line: Line) -> bool:
     """Return whether a line has a value that could not be read, such as an unset variable."""
     return any(UNKNOWN in text for text in (*line.words, line.stdin or ""))

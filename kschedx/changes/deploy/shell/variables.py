@@ -16,7 +16,7 @@ from typing import Final
 from kschedx.base.errors import KschedxError
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.changes.deploy.errors import ShellError
-from kschedx.changes.deploy.shell.limits import MAX_CHARACTERS, MAX_STEPS, Counted
+from kschedx.changes.deploy.shell.limits import MAX_CHARACTERS, MAX_STEPS, LimitedCounter
 from kschedx.changes.deploy.shell.programs import CONTEXT_INSTEAD
 from kschedx.changes.deploy.shell.syntax import (
     NAME,
@@ -47,7 +47,7 @@ _MIN_SECRET_LENGTH: Final = 4
 """Values and parts of values that are shorter than this are not hidden in error messages."""
 
 
-def require_ordinary(name: str) -> None:
+def require_unreserved_name(name: str) -> None:
     """Raise ShellError for a variable such as KUBECONFIG, which changes what programs do."""
     for pattern, hint in _RESERVED.items():
         if re.fullmatch(pattern, name):
@@ -84,15 +84,15 @@ class Variables:
         self.values = dict(values)
         self.used: dict[str, str] = {}
         """The variables that the current command has expanded, with their values."""
-        self.steps = Counted(MAX_STEPS, "steps of expansion")
-        self.characters = Counted(MAX_CHARACTERS, "characters after expansion")
+        self.steps = LimitedCounter(MAX_STEPS, "steps of expansion")
+        self.characters = LimitedCounter(MAX_CHARACTERS, "characters after expansion")
         self._substitute = substitute
         self._refuse = refuse
 
     def assign(self, name: str, value: str) -> None:
         """Set a variable. Raises ShellError if its name is reserved, such as KUBECONFIG."""
         self.values[name] = value
-        require_ordinary(name)
+        require_unreserved_name(name)
 
     def count(self, command: SimpleCommand) -> None:
         """Count a command's size towards the script's limits, even if it is never expanded."""

@@ -12,13 +12,13 @@ from typing import Final
 
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import format_count, format_range, inflect, join_few_names, noun_and_names
-from kschedx.changes.detection.next_restart import weight_of
+from kschedx.changes.detection.next_restart import importance_of
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.missing_pods import (
-    failure_of,
     has_unknown_roles,
-    why_missing,
+    why_pods_are_missing,
     why_undecided,
+    why_workload_failed,
 )
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.verdicts.assessment import Assessment
@@ -35,7 +35,7 @@ from kschedx.model.cluster.majority import lacks_majority
 from kschedx.model.cluster.ownership import Owner, workload_kind
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.scalers import scaler_of
-from kschedx.model.snapshot.kinds import BY_TYPE, OPERATED
+from kschedx.model.snapshot.kinds import BY_TYPE, OPERATOR_KINDS
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.effect import BARE_POD, Effect
 from kschedx.replay.simulate.effect_reader import active_pods_of, budgets_left_broken
@@ -53,7 +53,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     risks = sorted(workload_risks(world, _effects_to_judge(change)), key=lambda risk: risk.order)
     for position, risk in enumerate(risks):
         # Finding a cause takes a replay of the scheduler, so only the worst risks get one.
-        yield explained(risk, change) if position < change.options.explains else risk
+        yield explain_loss(risk, change) if position < change.options.max_explained_losses else risk
     if world.stopped_because:
         clause = "the control plane would stop, and replace no pod"
         # The weight puts this before the loss of any workload.
@@ -76,26 +76,28 @@ def _effects_to_judge(change: ChangeResult) -> Iterator[Effect]:
     }
     # In a drain, these workloads lose pods only if the new pods stay unready like old ones.
     drain = change.drain
-    needing_recovery = drain.worst.needing_recovery(drain.run.losing) if drain else ()
+    needing_recovery = (
+        drain.worst.workloads_needing_recovery(drain.run.workloads_losing_pods) if drain else ()
+    )
     for effect in change.effects:
-        if effect.is_short and str(effect.owner) in needing_recovery:
+        if effect.ends_with_fewer_pods and str(effect.owner) in needing_recovery:
             continue
-        if effect.is_short and effect.owner in unchecked_rollouts:
+        if effect.ends_with_fewer_pods and effect.owner in unchecked_rollouts:
             # How the rollout ends is unknown. The pods that it stops first are gone all the same.
             yield replace(effect, not_checked="its rollout is not checked")
         else:
             yield effect
 
 
-def explained(risk: Risk, change: ChangeResult) -> Risk:
+def explain_loss(risk: Risk, change: ChangeResult) -> Risk:
     """Add to a loss the reason why its pods do not come back. Return any other risk as it is."""
     if risk.code is not RiskCode.LOSS or risk.effect is None or risk.effect.owner.kind == BARE_POD:
         return risk
     if (summary := change.summaries.get(risk.effect.owner)) and summary.cause:
         return replace(risk, cause=summary.reason)
-    world = change.run_with(risk).world
+    world = change.worst_run_for(risk).world
     new_pod = "" if risk.cause else "its new pod"
-    why = why_missing(world, risk.effect.owner, new_pod)
+    why = why_pods_are_missing(world, risk.effect.owner, new_pod)
     if risk.cause and why.cause:  # the verdict has room for the preemption only
         return replace(risk, rows=(Row(Label.WHY, why.reason, is_replayed=True),))
     return replace(risk, cause=why.reason or risk.cause, rows=why.rows)
@@ -109,7 +111,9 @@ def _webhook_risks(world: World) -> Iterator[Risk]:
     interrupted = sorted(world.webhooks.interrupted.keys() - down_for_good)
     if not interrupted:
         return
-    if world.webhooks.doubted:  # a webhook's own new pod was created while the webhook was down
+    if (
+        world.webhooks.possibly_refused
+    ):  # a webhook's own new pod was created while the webhook was down
         yield _webhook_outage(
             interrupted, "until it is back, or for good if it refuses its own new pod"
         )
@@ -136,7 +140,7 @@ def _deletions_without_effect(change: ChangeResult) -> Iterator[Risk]:
         if item is None or world.snapshot.get(type(item), key_of(item)):  # it may be created again
             continue
         is_scheduled = isinstance(item, PodOwner) and item.runs_on_schedule
-        if isinstance(item, Rollable) or is_scheduled or BY_TYPE.get(type(item)) in OPERATED:
+        if isinstance(item, Rollable) or is_scheduled or BY_TYPE.get(type(item)) in OPERATOR_KINDS:
             clause = f"{write.name} would be deleted"
             yield Risk(RiskCode.REMOVED, write.name, clause, line=change.line_of(write))
 
@@ -180,7 +184,7 @@ class _WorkloadRisks(Record, dict=True):
     def risks(self) -> Iterator[Risk]:
         """Yield the workload's risks, without those that a worse one implies."""
         effect = self.effect
-        is_lost = effect.is_short and not (
+        is_lost = effect.ends_with_fewer_pods and not (
             effect.not_checked or why_undecided(self.world, effect.owner)
         )
         if is_lost:
@@ -221,10 +225,10 @@ class _WorkloadRisks(Record, dict=True):
         is_down = effect.ends_down if code is RiskCode.LOSS else effect.goes_down
         is_partly_lost = code is RiskCode.LOSS and not is_down
         breaks_budget = is_partly_lost and any(budgets_left_broken(self.world, effect.owner))
-        weight = (is_down, breaks_budget, *weight_of(self._pods_before))
+        weight = (is_down, breaks_budget, *importance_of(self._pods_before))
         # If the workload stays short of pods, the note of its loss says "preempted" already.
         is_preempted = Disruption.PREEMPTED in effect.disruptions
-        if code is RiskCode.OUTAGE and is_preempted and not effect.is_short:
+        if code is RiskCode.OUTAGE and is_preempted and not effect.ends_with_fewer_pods:
             note = f"preempted, {note}"
         return Risk(
             code,
@@ -241,14 +245,14 @@ class _WorkloadRisks(Record, dict=True):
         """Return the risk that the workload ends with fewer Ready pods than it had and wants."""
         effect = self.effect
         ready_in_end = effect.after.min
-        is_certain = effect.is_surely_short
+        is_certain = effect.always_ends_with_fewer_pods
         is_preempted = Disruption.PREEMPTED in effect.disruptions
         cause = self._preemption_clause if is_preempted else ""
         if effect.owner.kind == BARE_POD:
             what = "not come back"
             note = "gone" if is_certain else "may be gone"
             cause = f"{cause or 'it is stopped'}, and it has no controller"
-        elif failure_of(self.world, effect.owner):
+        elif why_workload_failed(self.world, effect.owner):
             what = "fail"
             note = "fails" if is_certain else "may fail"
         elif not ready_in_end:
@@ -368,7 +372,7 @@ class _WorkloadRisks(Record, dict=True):
         """Return the nodes that stay, and from which the change takes a DaemonSet's pod."""
         world = self.world
         effect = self.effect
-        if effect.is_short:
+        if effect.ends_with_fewer_pods:
             return []
         nodes_after = {
             live.node or target_node_of(live.pod)
@@ -380,7 +384,7 @@ class _WorkloadRisks(Record, dict=True):
 
     def _describe_duration(self, seconds: int) -> str:
         """Return the words for how long a drop in Ready pods lasts, such as "for about 30s"."""
-        if self.effect.is_short and not seconds:
+        if self.effect.ends_with_fewer_pods and not seconds:
             return "for an unknown time"
         return f"for about {format_rounded(seconds)}" if self.effect.dips else "from then on"
 

@@ -16,15 +16,15 @@ from kschedx.base.record import Record
 from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.changes.deploy.target import CHANGED, SAME, Target, template_pod
 from kschedx.changes.detection.facts import BudgetNeverAllows, BudgetOverJobs, UndrainableNode
-from kschedx.changes.detection.pod_counts import part_of
+from kschedx.changes.detection.pod_counts import format_part_of_total
 from kschedx.changes.detection.result import ChangeResult
-from kschedx.changes.detection.suspects import BUDGET_LIMIT, at
+from kschedx.changes.detection.suspects import BUDGET_LIMIT, fields_at
 from kschedx.changes.scenarios.drain.blocked_pods import blocked_summary
-from kschedx.changes.scenarios.drain.description import describe
+from kschedx.changes.scenarios.drain.description import describe_drain
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.changes.scenarios.drain.maintenance import Maintenance
 from kschedx.changes.scenarios.drain.report import BlockedPod, DrainOutcome, DrainRun
-from kschedx.changes.scenarios.drain.variants import may_be_lifted
+from kschedx.changes.scenarios.drain.variants import may_all_budgets_be_lifted
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.origin import RiskOrigin, SuspectField
 from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic
@@ -38,8 +38,8 @@ from kschedx.model.cluster.budgets import (
     BudgetIndex,
     budget_health,
     format_budget_limit,
-    never_allows,
-    written_budgets,
+    never_allows_eviction,
+    new_or_changed_budgets,
 )
 from kschedx.model.cluster.ownership import Owner, is_one_per_node, owner_of, replicas_of
 from kschedx.model.cluster.references import ObjectIdentity, ObjectName
@@ -79,7 +79,7 @@ class _Budget(Record):
         They are `maxUnavailable` and `minAvailable` if the risk is about the PodDisruptionBudget
         itself. If it is about a workload, the field is `spec.replicas`.
         """
-        return BUDGET_LIMIT if self.is_subject else at("spec.replicas")
+        return BUDGET_LIMIT if self.is_subject else fields_at("spec.replicas")
 
     @property
     def grows_back(self) -> bool:
@@ -108,16 +108,22 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     drains_after = _Drains(plane, lambda: change.worst.result.snapshot)
     drains_before = _Drains(plane, lambda: change.before)
     for key, budget in sorted(_budgets_to_check(change, written).items()):
-        # What a budget blocked before the change is not reported, except with `as_it_stands`.
-        old = None if options.as_it_stands else change.before.get(PodDisruptionBudget, key)
+        # What a budget blocked before the change is not reported, except with
+        # `reports_existing_problems`.
+        old = (
+            None
+            if options.reports_existing_problems
+            else change.before.get(PodDisruptionBudget, key)
+        )
         old_pod_count = drains_before.count_pods(key) if old else 0
-        if old and old_pod_count and never_allows(old.spec, old_pod_count):
+        if old and old_pod_count and never_allows_eviction(old.spec, old_pod_count):
             continue
-        if never_allows(budget.item.spec, budget.pods):
+        if never_allows_eviction(budget.item.spec, budget.pods):
             origins.append(_describe_never_allowing(budget))
             continue
-        # `explains` is 0 when a fix is tested. Each drain would take as long as that whole test.
-        if not options.explains or budget.grows_back:
+        # `max_explained_losses` is 0 when a fix is tested. Each drain would take as long as that
+        # whole test.
+        if not options.max_explained_losses or budget.grows_back:
             continue
         origin = next(_blocked_nodes(budget, drains_after), None)
         if origin and not (old and drains_before.blocked(old, old_pod_count)):
@@ -128,10 +134,11 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
 def _written_budgets(change: ChangeResult) -> set[str]:
     """Return the "namespace/name" of each budget that the change creates or alters.
 
-    With the option `as_it_stands`, a budget that is written without any difference counts too.
+    With the option `reports_existing_problems`, a budget that is written without any difference
+    counts too.
     """
-    keys = set(map(key_of, written_budgets(change.before, change.world.snapshot)))
-    if change.options.as_it_stands:
+    keys = set(map(key_of, new_or_changed_budgets(change.before, change.world.snapshot)))
+    if change.options.reports_existing_problems:
         for write in change.writes:
             if write.name.kind == PodDisruptionBudget.kind_name:
                 keys.add(f"{write.name.namespace}/{write.name.name}")
@@ -166,7 +173,7 @@ def _budgets_over_jobs(change: ChangeResult, in_manifests: Collection[str]) -> I
     index = BudgetIndex(budgets)
     # Some created objects, such as hooks, are not targets.
     items = {write.name: write.new for write in change.writes if write.new and write.old is None}
-    items |= {target.shown: target.item for target in change.targets}
+    items |= {target.shown_name: target.item for target in change.targets}
     new_jobs = {
         name: item
         for name, item in items.items()
@@ -177,7 +184,7 @@ def _budgets_over_jobs(change: ChangeResult, in_manifests: Collection[str]) -> I
     stored_jobs = {ObjectName(*(owner_of(job.metadata) or Owner.of(job))): job for job in stored}
     jobs_by_budget: dict[str, list[ObjectName]] = {}
     for name, job in (stored_jobs | new_jobs).items():
-        for key in index.of(template_pod(job)):
+        for key in index.covering(template_pod(job)):
             if name in new_jobs or key in in_manifests:
                 jobs_by_budget.setdefault(key, []).append(name)
     for key, names in sorted(jobs_by_budget.items()):
@@ -195,7 +202,7 @@ def _budgets_over_jobs(change: ChangeResult, in_manifests: Collection[str]) -> I
                 f"it also selects the pods of {join_few_names(sorted(map(str, names)))}",
                 (Row(Label.WHY, why),),
                 facts=BudgetOverJobs(budgets[key]),
-                suspects=at("spec.selector") if is_in_manifests else (),
+                suspects=fields_at("spec.selector") if is_in_manifests else (),
                 about=f"jobs {budget.name}",
             )
 
@@ -210,7 +217,7 @@ def _blocked_nodes(budget: _Budget, drains: _Drains) -> Iterator[RiskOrigin]:
         return
     worst_node = max(blocked, key=lambda node: (len(blocked[node]), node))
     lines = [
-        f"{node}: {part_of(len(staying_pods), pods_by_node[node], 'pod')} "
+        f"{node}: {format_part_of_total(len(staying_pods), pods_by_node[node], 'pod')} "
         f"{inflect(len(staying_pods), 'stays', 'stay')}"
         for node, staying_pods in sorted(blocked.items())
     ]
@@ -251,18 +258,22 @@ def _budgets_to_check(change: ChangeResult, in_manifests: Collection[str]) -> di
     workloads_by_budget: dict[str, list[Object]] = {}
     for item in items:
         if isinstance(item, Pod | Scalable) and replicas_of(item):
-            for key in index.of(template_pod(item)):
+            for key in index.covering(template_pod(item)):
                 workloads_by_budget.setdefault(key, []).append(item)
     budgets = {}
     for key, workloads in workloads_by_budget.items():
         covered_targets = [targets[owner] for owner in map(Owner.of, workloads) if owner in targets]
         covers_change = any(
-            target.change != SAME or _is_smaller(target) or target.shown in change.options.suspected
+            target.change != SAME
+            or _is_smaller(target)
+            or target.shown_name in change.options.suspected
             for target in covered_targets
         )
         if key in in_manifests or covers_change:
             budget = change.world.snapshot.all(PodDisruptionBudget)[key]
-            subject = ObjectName.of(budget) if key in in_manifests else covered_targets[0].shown
+            subject = (
+                ObjectName.of(budget) if key in in_manifests else covered_targets[0].shown_name
+            )
             budgets[key] = _Budget(budget, subject, tuple(covered_targets), tuple(workloads))
     return budgets
 
@@ -306,7 +317,9 @@ class _Drains:
         state = self._plane.initial_state(self._cluster())
         pods = [live for live in state.covered_pods(key_of(budget)) if live.node and live.active]
         allowed = budget_health(budget.spec, sum(live.ready for live in pods), wanted).allowed
-        if any(is_one_per_node(live.pod) or len(state.budgets.of(live.pod)) > 1 for live in pods):
+        if any(
+            is_one_per_node(live.pod) or len(state.budgets.covering(live.pod)) > 1 for live in pods
+        ):
             # With a pod of a DaemonSet or one under two budgets, the API server may refuse an
             # eviction whatever the numbers say.
             allowed = 0
@@ -331,7 +344,7 @@ class _Drains:
             simulated = Maintenance(
                 self._plane, self._cluster(), (node,), _DRAIN_OPTIONS
             ).simulate()
-            run = self._runs[node] = describe(simulated)
-            if run.outcome is DrainOutcome.STUCK and not may_be_lifted(simulated):
+            run = self._runs[node] = describe_drain(simulated)
+            if run.outcome is DrainOutcome.STUCK and not may_all_budgets_be_lifted(simulated):
                 self.summaries[node] = blocked_summary(simulated, certain=True)
         return self._runs[node]

@@ -25,7 +25,7 @@ from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import (
     FORCE_OPTIONS,
-    UNKNOWN,
+    UNKNOWN_TOOL,
 )
 from kschedx.model.snapshot.admission.object_options import ObjectOptions
 from kschedx.model.snapshot.kinds import ROLLED_OUT
@@ -118,14 +118,14 @@ def _causes_of_deletion(
             name,
             f"{name} would be deleted",
             f"the manifests no longer have it, and {_data_fate([claim], before)}",
-            facts=PrunedClaim(change.options.pruned_by.get(name, UNKNOWN)),
+            facts=PrunedClaim(change.options.pruned_by.get(name, UNKNOWN_TOOL)),
         )
 
 
 def _describe_recreated_claim(claim: PersistentVolumeClaim, before: Snapshot) -> RiskOrigin:
     name = ObjectName.of(claim)
     # The force options that are set on the claim in the cluster.
-    options = filter(ObjectOptions(before, claim).is_live, FORCE_OPTIONS)
+    options = filter(ObjectOptions(before, claim).is_on_live_object, FORCE_OPTIONS)
     return RiskOrigin(
         name,
         f"{name} would be deleted and created anew",
@@ -158,7 +158,7 @@ def _describe_claims_of_stateful_set(
         f"{name} would lose its {inflect(len(claims), 'claim', 'claims')} {names}",
         f"{reason}, and {_data_fate(claims, before)}",
         facts=ClaimsNotRetained(policy if follows_policy else "", without_pod),
-        suspects=suspects.at("spec.replicas"),
+        suspects=suspects.fields_at("spec.replicas"),
         amount=len(claims),
     )
 

@@ -13,20 +13,24 @@ from typing import TYPE_CHECKING
 
 from kschedx.base.record import replace
 from kschedx.base.words import kind_spellings
-from kschedx.changes.deploy.accounting import short_name
-from kschedx.changes.deploy.kind_roles import admitted_resources
-from kschedx.changes.detection.failed_starts import doubt_code, start_origin
+from kschedx.changes.deploy.accounting import without_api_group
+from kschedx.changes.deploy.kind_roles import intercepted_resources
+from kschedx.changes.detection.failed_starts import describe_start_obstacle, doubt_code
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.drain.report import DrainOutcome
 from kschedx.changes.scenarios.missing_input import SAVE_ALL_PODS
 from kschedx.changes.scenarios.missing_pods import why_undecided
-from kschedx.changes.scenarios.summary import ENDLESS, undecided_summary, unread_budgets
-from kschedx.changes.verdicts.origin import OF_INPUT, RiskOrigin
+from kschedx.changes.scenarios.summary import (
+    ENDLESS_SUMMARY,
+    undecided_summary,
+    unread_budgets_doubt,
+)
+from kschedx.changes.verdicts.origin import ABOUT_MISSING_INPUT, RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.diagnosis.rows.effects import effect_workload_name
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.cluster.missing_facts import unseen_pods
+from kschedx.model.cluster.missing_facts import describe_unseen_pods
 from kschedx.model.cluster.ownership import Owner, pods_of
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.start_obstacles import StartObstacle
@@ -44,8 +48,8 @@ def detect(change: ChangeResult) -> Iterator[Doubt]:
     yield from drain_and_rollout_doubts
     yield from _command_doubts(change)
     yield from _start_doubts(change.doubted_starts, is_about_outcome=True)
-    if change.unknowns is not None:  # an apply of manifests has its doubts for each object
-        yield from change.unknowns
+    if change.manifest_doubts is not None:  # an apply of manifests has its doubts for each object
+        yield from change.manifest_doubts
     elif not drain_and_rollout_doubts:
         yield from _simulation_doubts(change)
     yield from _effect_doubts(change)
@@ -66,7 +70,7 @@ def _drain_and_rollout_doubts(change: ChangeResult) -> list[Doubt]:
     """Return why the outcome of the drain is not known, followed by the doubts of the rollouts."""
     rollout_doubts = [doubt for rollout in change.rollouts if (doubt := rollout.doubt)]
     if change.drain and change.drain.outcome is DrainOutcome.NOT_CHECKED:
-        why = change.drain.summarizer(change.effects).not_checked()
+        why = change.drain.summarizer(change.effects).explain_not_checked()
         return [why.as_doubt, *change.drain.worst.doubts, *rollout_doubts]
     return rollout_doubts
 
@@ -75,7 +79,7 @@ def _dry_run_doubts(change: ChangeResult) -> Iterator[Doubt]:
     """Yield a doubt for each write whose server-side dry run gave no clear answer."""
     for write in change.writes:
         if write.dry_run.doubt:
-            name = short_name(write.name)
+            name = without_api_group(write.name)
             headline = f"the API server may refuse {name}"
             origin = RiskOrigin(name, headline, write.dry_run.doubt, about="dry run")
             yield Doubt.of(origin, DoubtCode.MAY_BE_REFUSED)
@@ -104,7 +108,7 @@ def _new_webhook_doubts(commands: Sequence[CommandResult]) -> Iterator[Doubt]:
     resources_by_webhook: dict[ObjectName, set[str]] = {}
     for command in commands:
         request = command.end.request
-        for write in (*request.other_writes, *request.writes):
+        for write in (*request.untracked_writes, *request.writes):
             # A webhook's rules name resources, such as "deployments", and not kinds.
             spellings = set(kind_spellings(write.name.kind.partition(".")[0]))
             matching_webhooks = [
@@ -112,11 +116,11 @@ def _new_webhook_doubts(commands: Sequence[CommandResult]) -> Iterator[Doubt]:
             ]
             for webhook in matching_webhooks:
                 del resources_by_webhook[webhook]
-                message = f"{webhook} may refuse {short_name(write.name)}"
+                message = f"{webhook} may refuse {without_api_group(write.name)}"
                 yield Doubt(message, line=command.line, code=DoubtCode.POLICY, objects=(webhook,))
             is_webhook = write.name.kind.endswith("WebhookConfiguration") and write.after
             if is_webhook and write.old is None:
-                resources_by_webhook[write.name] = admitted_resources(write.after or {}) or set()
+                resources_by_webhook[write.name] = intercepted_resources(write.after or {}) or set()
 
 
 def _start_doubts(
@@ -128,7 +132,7 @@ def _start_doubts(
     """
     for name, obstacle in obstacles:
         if not obstacle.is_certain:
-            origin = start_origin(name, obstacle)
+            origin = describe_start_obstacle(name, obstacle)
             yield Doubt.of(origin, doubt_code(obstacle), is_about_outcome=is_about_outcome)
 
 
@@ -138,10 +142,10 @@ def _simulation_doubts(change: ChangeResult) -> Iterator[Doubt]:
     # A rollout or a drain has a summary, and reports its own doubts.
     is_other_change = not change.summaries and world.snapshot is not world.initial.snapshot
     if not world.settled:
-        yield ENDLESS.as_doubt
+        yield ENDLESS_SUMMARY.as_doubt
     elif world.not_checked:
         yield undecided_summary(world).as_doubt
-    elif is_other_change and (message := unseen_pods(world.snapshot)):
+    elif is_other_change and (message := describe_unseen_pods(world.snapshot)):
         yield Doubt(message, rows=(SAVE_ALL_PODS,), code=DoubtCode.NOT_READ)
 
 
@@ -155,7 +159,7 @@ def _missing_pod_doubts(change: ChangeResult) -> Iterator[Doubt]:
     affected_owners = (effect.owner for effect in change.effects)
     for owner in dict.fromkeys((*written_owners, *affected_owners)):
         workload = initial_store.workloads.get(owner)
-        if not isinstance(workload, Rollable) or not (in_status := workload.ready_in_status):
+        if not isinstance(workload, Rollable) or not (in_status := workload.reported_ready_pods):
             continue
         simulated = len(active_pods_of(owner, initial_store))
         # This also finds, by the name of their owner, the pods whose ReplicaSet was not read.
@@ -169,7 +173,7 @@ def _missing_pod_doubts(change: ChangeResult) -> Iterator[Doubt]:
         else:
             missing = f"{in_status - simulated} of the {in_status} Ready pods of"
         name = ObjectName(*owner)
-        origin = RiskOrigin(name, f"the input lacks {missing} {name}", about=OF_INPUT)
+        origin = RiskOrigin(name, f"the input lacks {missing} {name}", about=ABOUT_MISSING_INPUT)
         yield Doubt.of(origin, DoubtCode.NOT_READ)
 
 
@@ -179,7 +183,7 @@ def _effect_doubts(change: ChangeResult) -> Iterator[Doubt]:
     is_node_failure = bool(change.world.failed_nodes)
     if not world.not_checked:  # otherwise the undecided pods are a doubt already
         for effect in change.effects:
-            why = effect.not_checked if effect.is_short else ""
+            why = effect.not_checked if effect.ends_with_fewer_pods else ""
             if effect.is_subject and effect.owner not in change.summaries:
                 why = why or why_undecided(world, effect.owner)
             if why and effect.owner not in world.starts.doubts:
@@ -194,4 +198,4 @@ def _effect_doubts(change: ChangeResult) -> Iterator[Doubt]:
     if any(effect.is_bystander or are_budgets_forbidden for effect in partial_dips):
         # After a failure of nodes, budgets decide whether a lasting loss counts as surviving.
         is_about_outcome = is_node_failure and bool(harmed_effects(change.effects))
-        yield replace(unread_budgets(world), is_about_outcome=is_about_outcome)
+        yield replace(unread_budgets_doubt(world), is_about_outcome=is_about_outcome)

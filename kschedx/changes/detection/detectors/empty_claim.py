@@ -19,7 +19,7 @@ from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.claims import named_claims
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.references import ObjectName
-from kschedx.model.snapshot.kinds import APPLIED
+from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot
 
 
@@ -42,7 +42,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
             empty = [name for name in added if _starts_empty(name, new, before, after)]
             if abandoned and (empty or _has_other_source(abandoned[0], old, new)):
                 correction = _mount_of_old_claim(target, new, abandoned, empty)
-                yield _empty_claim_risk(target.shown, abandoned[0], empty, correction)
+                yield _empty_claim_risk(target.shown_name, abandoned[0], empty, correction)
                 break
 
 
@@ -56,7 +56,7 @@ def _earlier_versions(target: Target, change: ChangeResult) -> Iterator[Rollable
     if isinstance(stored, Rollable):
         yield stored
         return
-    for kind in APPLIED:
+    for kind in APPLIED_WORKLOADS:
         for old in change.before.in_namespace(kind, target.item.namespace).values():
             is_deleted = Owner.of(old) not in change.world.store.workloads
             if not (is_deleted and isinstance(old, Rollable)):
@@ -123,7 +123,7 @@ def _mount_of_old_claim(
         if source is not None and source.claim_name == empty[0]:
             volume_path = ("spec", "template", "spec", "volumes", f"[{volume.name}]")
             path = (*volume_path, "persistentVolumeClaim", "claimName")
-            return KnownCorrection(target.shown, path, abandoned[0])
+            return KnownCorrection(target.shown_name, path, abandoned[0])
     return None
 
 
@@ -138,7 +138,7 @@ def _empty_claim_risk(
         workload,
         f"{workload} would start {where}",
         f"its data stays in claim {abandoned_claim}",
-        suspects=tuple(suspects.claim_name(empty_claims[0])) if empty_claims else (),
+        suspects=tuple(suspects.claim_name_fields(empty_claims[0])) if empty_claims else (),
         about="empty claim",
         facts=correction,
     )

@@ -22,7 +22,7 @@ from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
-from kschedx.model.snapshot.kinds import APPLIED
+from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.write import Write
 
@@ -34,7 +34,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     # These writes come from applying manifests, and not from the commands of a script.
     yield from _namespace_risks(change.options.writes, why, how, change.before)
     for command in change.commands:
-        is_helm = (command.end.whole or command.end.command).program == "helm"
+        is_helm = (command.end.whole_command or command.end.command).program == "helm"
         if is_helm and command.prunes:
             why = "the release no longer has it"
             how = "dropped"
@@ -85,7 +85,7 @@ def is_namespace_loss(issue: Issue) -> bool:
     return issue.code is RiskCode.DATA_LOSS and kinds == {Namespace.kind_name}
 
 
-def under_namespaces(issues: Sequence[Issue], change: ChangeResult) -> Iterator[Issue]:
+def mark_namespace_deletions(issues: Sequence[Issue], change: ChangeResult) -> Iterator[Issue]:
     """Yield all issues, and mark the deletions that are part of the deletion of a namespace.
 
     The `part_of` of such a risk is set to a clause on the namespace, with which the verdict then
@@ -109,7 +109,7 @@ def namespace_notes(change: ChangeResult) -> Iterator[str]:
     reported = {name for risk in change.assessment.risks for name in risk.objects}
     deleted = _deleted_namespaces(change.writes, change.before)
     unreported = [name for name in deleted if name not in reported]
-    if unreported and not change.assessment.names_larger_deletion:
+    if unreported and not change.assessment.names_deleted_namespace:
         yield _describe_deletion(unreported, change.before)
 
 
@@ -149,7 +149,7 @@ def _describe_deletion(
 
 def _nouns_of_contents(namespace: str, cluster: Snapshot) -> Iterator[str]:
     """Yield a noun for each object in a namespace that is worth counting."""
-    kinds: tuple[type[Object], ...] = (*APPLIED, CronJob)
+    kinds: tuple[type[Object], ...] = (*APPLIED_WORKLOADS, CronJob)
     for kind in kinds:
         yield from (kind.kind_name for _ in cluster.in_namespace(kind, namespace))
     # Without a real cluster, pods are made up, and so are the claims that no manifest has.

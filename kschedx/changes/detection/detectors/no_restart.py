@@ -11,7 +11,7 @@ from typing import Final
 from kschedx.base.record import replace
 from kschedx.changes.deploy.target import SAME
 from kschedx.changes.detection import suspects
-from kschedx.changes.detection.next_restart import Restart, weight_of
+from kschedx.changes.detection.next_restart import Restart, importance_of
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, RiskOrigin
@@ -32,7 +32,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     yield from _failing_restarts(change, change.restarts.failing)
     yield from _failing_replacements(change)
     yield from _failing_cron_job_runs(change)
-    if change.options.as_it_stands:
+    if change.options.reports_existing_problems:
         yield from _refused_next_pods(change)
 
 
@@ -44,13 +44,13 @@ def _failing_restarts(change: ChangeResult, failing: Mapping[Owner, Restart]) ->
     stuck = {rollout.worst.owner for rollout in change.rollouts if not rollout.worst.succeeds}
     effects = (change.worst.result.reader.effect(owner) for owner in failing if owner not in stuck)
     with_all_pods = [effect for effect in effects if effect.after.min >= effect.expected]
-    weights = {effect.owner: weight_of([failing[effect.owner].old]) for effect in with_all_pods}
+    weights = {effect.owner: importance_of([failing[effect.owner].old]) for effect in with_all_pods}
     ranked = sorted(with_all_pods, key=lambda effect: weights[effect.owner], reverse=True)
     for rank, effect in enumerate(ranked):
         restart = failing[effect.owner]
         # A refusal, or an obstacle to the start such as a missing Secret, is known already.
         is_affordable = restart.refusal or restart.lack or rank < _MAX_EXPLAINED
-        why = restart.why() if change.options.explains and is_affordable else Summary()
+        why = restart.why() if change.options.max_explained_losses and is_affordable else Summary()
         yield _no_restart_risk(effect, why, weights[effect.owner])
 
 
@@ -59,9 +59,9 @@ def _failing_replacements(change: ChangeResult) -> Iterator[Risk]:
     replacements = change.replacements
     for owner in replacements.failing:
         effect = change.worst.result.reader.effect(owner)
-        why = replacements.why(owner) if change.options.explains else Summary()
-        weight = weight_of(change.world.store.pods_of_workload(owner))
-        yield _no_restart_risk(effect, why, weight, replacements.replaced_pods(owner))
+        why = replacements.why(owner) if change.options.max_explained_losses else Summary()
+        weight = importance_of(change.world.store.pods_of_workload(owner))
+        yield _no_restart_risk(effect, why, weight, replacements.count_replaced_pods(owner))
 
 
 def _no_restart_risk(
@@ -89,7 +89,7 @@ def _failing_cron_job_runs(change: ChangeResult) -> Iterator[Risk]:
     failing = change.next_runs.failing if change.next_runs else {}
     for position, (name, run) in enumerate(failing.items()):
         is_affordable = run.job_refusal or run.refusal or run.lack or position < _MAX_EXPLAINED
-        why = run.why() if change.options.explains and is_affordable else Summary()
+        why = run.why() if change.options.max_explained_losses and is_affordable else Summary()
         clause = f"the next Job of {name} could not start"
         risk = Risk(RiskCode.NO_RESTART, name, clause, why.reason, rows=why.rows, weight=(0, 0))
         yield replace(risk, shared_cause=why.shared_cause)
@@ -108,11 +108,11 @@ def _refused_next_pods(change: ChangeResult) -> Iterator[Risk]:
         if topic is RiskTopic.POD_REFUSED
     }
     for target in change.targets:
-        name = target.shown
+        name = target.shown_name
         is_running = target.change == SAME and target.pods_in(change.world)
         if target.rollable is None or not is_running or name in already_reported:
             continue
-        refusals = plane.refusals.of(target.item, admission, target.owner)
+        refusals = plane.refusals.for_workload(target.item, admission, target.owner)
         if refusal := next((candidate for candidate in refusals if candidate.is_certain), None):
             origin = RiskOrigin(
                 name,
@@ -120,7 +120,7 @@ def _refused_next_pods(change: ChangeResult) -> Iterator[Risk]:
                 refusal_reason(refusal),
                 tuple(refusal_rows(refusal)),
                 "Its pods run, but none would be replaced after a restart or an eviction.",
-                suspects=suspects.of_refusal(refusal),
+                suspects=suspects.fields_for_refusal(refusal),
                 about=NEXT_ROLLOUT,
             )
             yield Risk.of(RiskCode.NO_RESTART, RiskTopic.MAY_STOP, origin)

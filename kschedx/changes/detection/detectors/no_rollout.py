@@ -20,7 +20,10 @@ from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, RiskOrigin, SuspectField
 from kschedx.changes.verdicts.risk import Doubt, Issue, Risk, RiskCode, RiskTopic
-from kschedx.diagnosis.explain.autoscaling.simulated import scale_up_in, why_scale_up_is_unknown
+from kschedx.diagnosis.explain.autoscaling.simulated import (
+    simulated_scale_up,
+    why_scale_up_is_unknown,
+)
 from kschedx.diagnosis.explain.evidence import evidence_without_autoscaler
 from kschedx.diagnosis.rows.refusals import refusal_reason, refusal_rows
 from kschedx.diagnosis.rows.row import Label, Row
@@ -54,7 +57,7 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
     yield from issues
     reported = {name for issue in issues for name in issue.objects}
     for target in _workloads_under_changed_quotas(change):
-        if target.shown not in reported:
+        if target.shown_name not in reported:
             yield from _check_against_quotas(change, target)
 
 
@@ -63,17 +66,20 @@ def _check_written_workloads(change: ChangeResult) -> Iterator[Issue]:
     for target in change.targets:
         item = target.rollable
         # The rollout of an applied manifest is not part of the simulation, and is still to come.
-        has_rollout_to_come = target.shown in change.rollouts_to_come
+        has_rollout_to_come = target.shown_name in change.rollouts_to_come
         start = change.worst.result if has_rollout_to_come else change.placed
         if item is None or not item.needs_spare_capacity or target.why_not_simulated:
             continue
-        if not _is_affected(change, target, item) or target.shown in change.lacking_pods:
+        if (
+            not _is_affected(change, target, item)
+            or target.shown_name in change.workloads_lacking_pods
+        ):
             continue
         if target.scaling and target.scaling.is_idle:  # it can roll out while it has no pods
             continue
         if not has_rollout_to_come and not all(live.node for live in target.pods_in(start.world)):
             continue
-        is_proved_to_complete = change.rollouts_to_come.get(target.shown)
+        is_proved_to_complete = change.rollouts_to_come.get(target.shown_name)
         if not is_proved_to_complete:
             yield from _check_next_rollout(change, target, item, start)
 
@@ -83,10 +89,14 @@ def _is_affected(change: ChangeResult, target: Target, item: Rollable) -> bool:
     old = as_rollable(target.before)
     # `suspected` counts only without a real cluster. In a real one, a new template must answer for
     # a deadlock, even if the manifests before the change (`check --base`) have it too.
-    is_suspected = target.shown in change.options.suspected and change.before.assumed_nodes
+    is_suspected = target.shown_name in change.options.suspected and change.before.assumed_nodes
     if strategy_of(item) != strategy_of(old) or is_suspected:
         return True
-    if old and not change.options.as_it_stands and differences(old, item) in ((), (RESTARTED,)):
+    if (
+        old
+        and not change.options.reports_existing_problems
+        and differences(old, item) in ((), (RESTARTED,))
+    ):
         return False  # the change at most restarts the workload
     return target.change != SAME or _gets_other_additions(change, target)
 
@@ -98,7 +108,7 @@ def _check_next_rollout(
 
     `item` is the written workload, and `start` is the simulation after which it is restarted.
     """
-    name = target.shown
+    name = target.shown_name
     if target.dip is not None and isinstance(item, Scalable):
         # Like this apply, the next one lowers the replicas that an autoscaler has set.
         item = item.with_replicas(target.dip)
@@ -127,7 +137,7 @@ def _check_next_rollout(
     is_apply = change.placement is not None
     # Repeat the rollout without other workloads, to see whether they are the cause.
     isolated = None
-    if change.options.explains:  # off while a fix is tested, which needs no cause
+    if change.options.max_explained_losses:  # off while a fix is tested, which needs no cause
         rollout = Rollout(change.plane, _without_other_workloads(start, target.owner), versions)
         isolated = RolloutResult.assess_alone(
             rollout, change.detect, undo=is_apply and change.options.undo
@@ -158,9 +168,9 @@ def _needs_simulation(change: ChangeResult, target: Target, item: Rollable) -> b
     spec = target.template.spec
     has_claims = spec.resource_claims or any(map(_has_claim, spec.volumes))
     # The rollout of a custom kind may need more than one extra pod, as blue-green does.
-    is_custom = BY_TYPE[type(item)].custom and change.options.explains
+    is_custom = BY_TYPE[type(item)].custom and change.options.max_explained_losses
     return bool(
-        target.shown in change.rollouts_to_come
+        target.shown_name in change.rollouts_to_come
         or has_claims
         or is_custom
         or _tells_revisions_apart(spec)
@@ -171,9 +181,10 @@ def _needs_simulation(change: ChangeResult, target: Target, item: Rollable) -> b
 def _was_stuck(change: ChangeResult, target: Target) -> bool:
     """Return whether a rollout would get stuck without the change too, which is then not to blame.
 
-    Always return False with `as_it_stands`, which asks for such older problems as well.
+    Always return False with `reports_existing_problems`, which asks for such older problems as
+    well.
     """
-    if change.options.as_it_stands or (old := as_rollable(target.before)) is None:
+    if change.options.reports_existing_problems or (old := as_rollable(target.before)) is None:
         return False
     restart = Rollout(change.plane, change.world.initial.snapshot, [with_restart_annotation(old)])
     return not restart.simulate().succeeds
@@ -200,7 +211,8 @@ def _workloads_under_changed_quotas(change: ChangeResult) -> Iterator[Target]:
             continue
         target = Target.of(item, before.get(type(item), key_of(item)))
         is_handled_elsewhere = (
-            target.shown in change.lacking_pods or target.shown in change.rollouts_to_come
+            target.shown_name in change.workloads_lacking_pods
+            or target.shown_name in change.rollouts_to_come
         )
         if not (is_handled_elsewhere or target.why_not_simulated):
             yield target
@@ -226,8 +238,8 @@ def _check_against_quotas(change: ChangeResult, target: Target) -> Iterator[Risk
     is_for_surge = item.needs_spare_capacity and refusal.resource != REPLICA_SETS
     quota = ObjectName(ResourceQuota.kind_name, item.namespace, refusal.name)
     origin = RiskOrigin(
-        target.shown,
-        f"the next rollout of {target.shown} would get stuck",
+        target.shown_name,
+        f"the next rollout of {target.shown_name} would get stuck",
         refusal_reason(refusal),
         (*refusal_rows(refusal), *([_SURGE_ROW] if is_for_surge else [])),
         "Its pods keep running.",
@@ -236,7 +248,7 @@ def _check_against_quotas(change: ChangeResult, target: Target) -> Iterator[Risk
         refusal=refusal,
     )
     is_apply = change.placement is not None
-    if is_apply and change.options.explains:
+    if is_apply and change.options.max_explained_losses:
         origin = replace(
             origin, facts=AssessedRollout(RolloutResult.assess_alone(rollout, change.detect))
         )
@@ -351,7 +363,7 @@ def _why_no_extra_pod(world: World, scheduler: Scheduler, target: Target) -> Sum
         return Summary(refusal_reason(refusal), tuple(refusal_rows(refusal)))
     if not scheduler.serves(extra_pod) or find_fitting_node(extra_pod, world.cluster, scheduler):
         return None
-    scale_up = scale_up_in(world, extra_pod.pod)
+    scale_up = simulated_scale_up(world, extra_pod.pod)
     if scale_up is not None and scale_up.adds:
         return None
     evidence = replace(

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping
 from kschedx.base.record import Record
 from kschedx.base.words import inflect
 from kschedx.changes.deploy.target import Target
-from kschedx.changes.detection.pod_counts import part_of
+from kschedx.changes.detection.pod_counts import format_part_of_total
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic
@@ -45,7 +45,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
                 losses_by_workload.setdefault(name, []).append(loss)
     for name, losses in losses_by_workload.items():
         worst = max(losses, key=lambda loss: loss.unplaced)
-        pods = part_of(worst.unplaced, worst.pods, "pod")
+        pods = format_part_of_total(worst.unplaced, worst.pods, "pod")
         verb = inflect(worst.unplaced, "fits", "fit")
         nodes_row = Row(Label.NODES, f"the loss of any of {len(losses)} nodes leaves pods Pending")
         origin = RiskOrigin(
@@ -68,7 +68,7 @@ def _simulate_node_loss(
     """
     targets = (target_by_pod.get(pod.key) for pod in change.world.cluster.nodes[node].pods)
     targets_on_node = {
-        target.shown: target
+        target.shown_name: target
         for target in filter(None, targets)
         if target.workload and not (target.workload.one_per_node or target.why_not_simulated)
     }

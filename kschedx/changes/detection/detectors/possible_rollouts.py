@@ -10,13 +10,19 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.base.record import replace
-from kschedx.changes.deploy.reloads import changes_data, reloaded_by
+from kschedx.changes.deploy.reloads import changes_data, workloads_reloaded_by
 from kschedx.changes.deploy.target import CHANGED
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.detection.rollout_result import RolloutResult
 from kschedx.changes.scenarios.rollout.capacity_proof import CapacityProof
 from kschedx.changes.verdicts.origin import POSSIBLE_ROLLOUT
-from kschedx.changes.verdicts.risk import ChangeOutcome, Issue, Risk, located, restated
+from kschedx.changes.verdicts.risk import (
+    ChangeOutcome,
+    Issue,
+    Risk,
+    attribute_to_object,
+    with_origin_fields,
+)
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.references import ObjectName
@@ -52,7 +58,9 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
         if assessment.doubts:
             issues.append(assessment.doubts[0])
         for issue in issues:
-            yield restated(located(issue, ObjectName.of(item)), about=POSSIBLE_ROLLOUT)
+            yield with_origin_fields(
+                attribute_to_object(issue, ObjectName.of(item)), about=POSSIBLE_ROLLOUT
+            )
 
 
 def _rollout_conditions(change: ChangeResult) -> dict[Owner, str]:
@@ -61,7 +69,7 @@ def _rollout_conditions(change: ChangeResult) -> dict[Owner, str]:
     for write in change.writes:
         if changes_data(write) is None:  # a ConfigMap or a Secret whose earlier data is unknown
             condition = f"if the data of {write.name} changes, and Reloader restarts it"
-            for workload in reloaded_by(write, change.before):
+            for workload in workloads_reloaded_by(write, change.before):
                 conditions[Owner.of(workload)] = condition
     return conditions
 

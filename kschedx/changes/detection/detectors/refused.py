@@ -68,19 +68,23 @@ def _refused_commands(change: ChangeResult) -> Iterator[Risk]:
         line = command.line
         for error in end.request.refusals:
             hint_rows = (Row(Label.NOTE, error.hint),) if error.hint else ()
-            rows = (*_location_rows(error, end.request.refused), *hint_rows)
+            rows = (*_location_rows(error, end.request.refused_writes), *hint_rows)
             # A later part of the command, such as Helm's rollback, may undo the accepted writes.
             if command.is_last_write:
                 rows = (*rows, *_still_changed_rows(end.writes))
             clause = f"{end.command.name} would fail"
             risk = Risk(RiskCode.REFUSED, None, clause, error.message, rows=rows, line=line)
-            writes = [error.write] if isinstance(error, RefusedWriteError) else end.request.refused
+            writes = (
+                [error.write]
+                if isinstance(error, RefusedWriteError)
+                else end.request.refused_writes
+            )
             refused_fields = tuple((write.name, write.refusals[0].field) for write in writes)
             yield replace(risk, refused=refused_fields)
         # A read-only command can end a script too, such as `kubectl diff` under `set -e`.
-        if (clause := command.interruption) and not end.request.never_ends:
+        if (clause := command.interruption_clause) and not end.request.never_ends:
             why = end.request.interruption
-            is_certain = not end.request.may_interrupt
+            is_certain = not end.request.is_interruption_uncertain
             yield Risk(RiskCode.REFUSED, None, clause, why, is_certain, line=line)
 
 
@@ -107,7 +111,7 @@ def _still_changed_rows(writes: Sequence[Write]) -> Iterator[Row]:
             continue
         if not write.may_be_unchanged:
             names_by_verb[_verb_for(write)].append(str(write.name))
-        elif write.old is None and not write.is_compared:
+        elif write.old is None and not write.is_fully_compared:
             # The input does not say whether the object exists.
             names_by_verb["writes"].append(str(write.name))
     clauses = [f"{verb} {join_few_names(names)}" for verb, names in names_by_verb.items() if names]
@@ -137,7 +141,7 @@ def _location_rows(error: KschedxError, refused: Sequence[Write]) -> Iterator[Ro
         kind = write.name.kind.partition(".")[0]
         positions = (
             text.find(kind, named.namespace, named.name, named.file.line, suspect.path)
-            for suspect in suspects.of_invalid(refusal)
+            for suspect in suspects.fields_for_invalid(refusal)
         )
         position = next(filter(None, positions), None)
         # If the manifest does not have the field, point at the start of the object.

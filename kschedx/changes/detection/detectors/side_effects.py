@@ -33,7 +33,9 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
             for clause in _mistakes_in(write, is_patch=command.is_patch):
                 yield Risk(RiskCode.SIDE_EFFECT, workload, clause, line=command.line)
     yield from _tiny_memory_risks(change)
-    if change.options.as_it_stands:  # `check` also reports problems that are older than the change
+    if (
+        change.options.reports_existing_problems
+    ):  # `check` also reports problems that are older than the change
         yield from _fields_without_effect(change)
     for origin in change.already_failing:
         yield Risk.of(RiskCode.SIDE_EFFECT, RiskTopic.ALREADY_FAILING, origin)
@@ -68,7 +70,7 @@ def _has_requests(item: Object | None) -> bool:
 def _tiny_memory_risks(change: ChangeResult) -> Iterator[Risk]:
     """Yield a risk for each memory request such as "512m" that the change introduces."""
     for target in change.targets:
-        name = target.shown
+        name = target.shown_name
         new_amounts = _tiny_memory_requests(target.item) - _tiny_memory_requests(target.before)
         for amount in sorted(new_amounts):
             cause = "the unit m is a thousandth of a byte, and Mi is a mebibyte"
@@ -99,10 +101,13 @@ def _fields_without_effect(change: ChangeResult) -> Iterator[Risk]:
         pod = Pod(metadata=target.item.metadata, spec=target.template.spec)
         if fields := scheduler.unknown_fields(change.world.cluster.view(pod)):
             message = ignored_fields_sentence(scheduler.name, fields)
-            suspected_fields = suspects.at(*(field.removeprefix("spec.") for field in fields))
+            suspected_fields = suspects.fields_at(
+                *(field.removeprefix("spec.") for field in fields)
+            )
             origin = RiskOrigin(
-                target.shown,
-                f"{target.shown} has {inflect(len(fields), 'a field', 'fields')} without effect",
+                target.shown_name,
+                f"{target.shown_name} has {inflect(len(fields), 'a field', 'fields')} "
+                "without effect",
                 message,
                 suspects=tuple(suspects.in_pod(*suspect.path) for suspect in suspected_fields),
                 cause=(message,),

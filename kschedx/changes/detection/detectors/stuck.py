@@ -8,12 +8,16 @@ already, and this module turns them into risks.
 from collections.abc import Iterator
 
 from kschedx.base.record import replace
-from kschedx.changes.deploy.accounting import short_name
-from kschedx.changes.detection.failed_starts import start_origin, start_topic
+from kschedx.changes.deploy.accounting import without_api_group
+from kschedx.changes.detection.failed_starts import describe_start_obstacle, start_topic
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION
 from kschedx.changes.scenarios.drain.report import DrainOutcome
-from kschedx.changes.scenarios.missing_pods import failure_of, why_missing, why_undecided
+from kschedx.changes.scenarios.missing_pods import (
+    why_pods_are_missing,
+    why_undecided,
+    why_workload_failed,
+)
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import (
@@ -40,26 +44,28 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     )
     # A script may have a command whose effect is not simulated, and that could remove the cause.
     # All commands share one run, so the first one speaks for the script.
-    if change.commands and change.commands[0].run.has_unknown_help:
+    if change.commands and change.commands[0].run.may_be_unblocked:
         yield from map(_unless_helped, risks)
     else:
         yield from risks
 
     for name, obstacle in (*change.doubted_starts, *change.start_obstacles):
         if obstacle.is_certain:  # an uncertain one is a doubt, and no risk
-            yield Risk.of(RiskCode.STUCK, start_topic(obstacle), start_origin(name, obstacle))
+            yield Risk.of(
+                RiskCode.STUCK, start_topic(obstacle), describe_start_obstacle(name, obstacle)
+            )
     for topic, origin in change.obstacles:
         yield Risk.of(RiskCode.STUCK, topic, origin)
     for write in change.writes:
         # The simulation creates a Workload's pods itself, but not those of a kind such as CronJob.
         if write.dry_run.pod_refusal and not isinstance(write.new, Workload):
-            name = short_name(write.name)
+            name = without_api_group(write.name)
             headline = f"the API server would refuse the pods of {name}"
             origin = RiskOrigin(name, headline, write.dry_run.pod_refusal, about="invalid")
             yield Risk.of(RiskCode.STUCK, RiskTopic.POD_REFUSED, origin)
 
 
-def stuck_workload(owner: Owner) -> Risk:
+def stuck_workload_risk(owner: Owner) -> Risk:
     """Return a risk without text that says only that the workload is stuck.
 
     A search for fixes takes it as the risk to remove, if it has no assessed change that has one.
@@ -82,8 +88,8 @@ def _stuck_drain(change: ChangeResult) -> Iterator[Risk]:
     if summary.is_conditional:  # the cause begins with "if", and so continues the clause
         clause = f"{clause} {cause}"
         cause = ""
-    elif summary.place:
-        clause += f" at {summary.place}"
+    elif summary.stuck_workload:
+        clause += f" at {summary.stuck_workload}"
     line = change.line_of_stuck_drain
     yield Risk(RiskCode.STUCK, workload, clause, cause, is_certain, line=line, part=DRAIN)
 
@@ -108,8 +114,8 @@ def _unfinished_workloads(change: ChangeResult) -> Iterator[Risk]:
     for owner in change.unfinished:
         if why_undecided(change.world, owner):
             continue
-        why = why_missing(change.world, owner)
-        if failure_of(change.world, owner):
+        why = why_pods_are_missing(change.world, owner)
+        if why_workload_failed(change.world, owner):
             clause = f"{owner} would fail"
         elif owner.kind == BARE_POD:
             clause = f"{owner} would not start"
@@ -132,8 +138,8 @@ def _stuck_commands(change: ChangeResult) -> Iterator[Risk]:
             workload, why = wait
             yield Risk(RiskCode.STUCK, workload, clause, why.reason, rows=why.rows, line=line)
         # A read-only command such as `kubectl get --watch` keeps later commands from running.
-        if request.never_ends and (clause := command.interruption):
-            is_certain = not request.may_interrupt
+        if request.never_ends and (clause := command.interruption_clause):
+            is_certain = not request.is_interruption_uncertain
             yield Risk(RiskCode.STUCK, None, clause, request.interruption, is_certain, line=line)
 
 

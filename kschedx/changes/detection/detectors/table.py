@@ -28,9 +28,14 @@ from kschedx.changes.detection.detectors import (
     traffic,
     undone,
 )
-from kschedx.changes.detection.orders import with_writes
+from kschedx.changes.detection.orders import with_targets_and_commands
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult, Detector
-from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, OF_INPUT, OF_ROLLOUT, POSSIBLE_ROLLOUT
+from kschedx.changes.verdicts.origin import (
+    ABOUT_MISSING_INPUT,
+    ABOUT_ROLLOUT,
+    NEXT_ROLLOUT,
+    POSSIBLE_ROLLOUT,
+)
 from kschedx.changes.verdicts.risk import Doubt, Issue, RiskCode, RiskTopic
 from kschedx.model.cluster.references import ObjectName
 from kschedx.replay.simulate.scenario import Simulated
@@ -65,9 +70,9 @@ def find_issues(change: ChangeResult) -> list[Issue]:
     if any(rollout.run.is_refused for rollout in change.rollouts):
         return list(refused.detect(change))
     issues = [issue for detect in DETECTORS for issue in detect(change)]
-    issues = list(namespaces.under_namespaces(issues, change))
-    # `of_parts` has the issues of what was simulated separately, such as Helm hooks.
-    return list(_without_consequences([*issues, *change.of_parts]))
+    issues = list(namespaces.mark_namespace_deletions(issues, change))
+    # `issues_of_parts` has the issues of what was simulated separately, such as Helm hooks.
+    return list(_without_consequences([*issues, *change.issues_of_parts]))
 
 
 def assess_one_order(run: Simulated, options: AssessmentOptions) -> ChangeResult:
@@ -75,9 +80,9 @@ def assess_one_order(run: Simulated, options: AssessmentOptions) -> ChangeResult
 
     To save time, this does not look for the causes of losses, or for rollouts that may start.
     """
-    options = replace(options, explains=0, as_it_stands=False)
+    options = replace(options, max_explained_losses=0, reports_existing_problems=False)
     options = replace(options, autoscaled=(), tests_possible_rollouts=False)
-    return with_writes(ChangeResult(options, find_issues, [run], run.effects))
+    return with_targets_and_commands(ChangeResult(options, find_issues, [run], run.effects))
 
 
 def _without_consequences(issues: Sequence[Issue]) -> Iterator[Issue]:
@@ -93,7 +98,7 @@ def _without_consequences(issues: Sequence[Issue]) -> Iterator[Issue]:
     losing_pods: set[ObjectName] = set()
     failing: set[ObjectName] = set()
     for issue in issues:
-        if _subject_of(issue) == OF_INPUT:
+        if _subject_of(issue) == ABOUT_MISSING_INPUT:
             lacking_input.update(issue.objects)
         if issue.code is RiskCode.LOSS:
             losing_pods.update(issue.objects)
@@ -105,7 +110,7 @@ def _without_consequences(issues: Sequence[Issue]) -> Iterator[Issue]:
         already_reported: Collection[ObjectName] = ()
         if _subject_of(issue) == POSSIBLE_ROLLOUT:
             already_reported = failing
-        elif isinstance(issue, Doubt) and _subject_of(issue) in (OF_ROLLOUT, NEXT_ROLLOUT):
+        elif isinstance(issue, Doubt) and _subject_of(issue) in (ABOUT_ROLLOUT, NEXT_ROLLOUT):
             already_reported = lacking_input
         elif issue.code is RiskCode.NO_RESTART:
             already_reported = losing_pods

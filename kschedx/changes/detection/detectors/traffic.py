@@ -18,7 +18,7 @@ from kschedx.changes.detection import suspects
 from kschedx.changes.detection.endpoints import Backend, Endpoints, port_key
 from kschedx.changes.detection.facts import SelectsOldRevision, ServiceLeftBehind
 from kschedx.changes.detection.result import ChangeResult
-from kschedx.changes.verdicts.origin import OF_INPUT, RiskOrigin, SuspectField
+from kschedx.changes.verdicts.origin import ABOUT_MISSING_INPUT, RiskOrigin, SuspectField
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Issue, Risk, RiskCode, RiskTopic
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.core import Service, ServicePort
@@ -48,7 +48,7 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
             if _may_leave_service(target, endpoints):
                 yield _unread_services_doubt(target)
 
-    backends_in = cache(endpoints.in_the_end)
+    backends_in = cache(endpoints.final_pods)
     for key in sorted(_affected_service_keys(change, changed, endpoints)):
         old = before.get(Service, key)
         new = after.get(Service, key)
@@ -72,8 +72,8 @@ def _affected_service_keys(
     `changed` are the written workloads that get a rollout.
     """
     after = change.world.snapshot
-    shrunk = (target for target in change.targets if endpoints.shrinks(target.shown))
-    namespaces = {target.shown.namespace for target in (*changed, *shrunk)}
+    shrunk = (target for target in change.targets if endpoints.shrinks(target.shown_name))
+    namespaces = {target.shown_name.namespace for target in (*changed, *shrunk)}
     namespaces.update(pod.namespace for pod in _relabelled_pods(change))
     keys = {key for namespace in namespaces for key in after.in_namespace(Service, namespace)}
     if change.looks_ahead:
@@ -116,9 +116,11 @@ def _may_leave_service(target: Target, endpoints: Endpoints) -> bool:
 
 
 def _unread_services_doubt(target: Target) -> Doubt:
-    headline = f"the input has no Services, and one may lose the pods of {target.shown}"
+    headline = f"the input has no Services, and one may lose the pods of {target.shown_name}"
     why = "they lose a label or a named port"
-    return Doubt.of(RiskOrigin(target.shown, headline, why, about=OF_INPUT), DoubtCode.NOT_READ)
+    return Doubt.of(
+        RiskOrigin(target.shown_name, headline, why, about=ABOUT_MISSING_INPUT), DoubtCode.NOT_READ
+    )
 
 
 class _KeptService(Record, dict=True):
@@ -145,9 +147,9 @@ class _KeptService(Record, dict=True):
         """
         if issue := self._find_loss(backends):
             yield issue
-        elif self.endpoints.stuck & self._served_workloads:
+        elif self.endpoints.stuck_workloads & self._served_workloads:
             # The old pods of a stuck rollout keep serving, and hide the loss until it is unblocked.
-            later_loss = self._find_loss(self.endpoints.after_rollouts(self.new.namespace))
+            later_loss = self._find_loss(self.endpoints.pods_after_rollouts(self.new.namespace))
             if isinstance(later_loss, Risk):
                 what = "would lose endpoints once the rollout completes"
                 yield _service_doubt(self.old, what, later_loss.cause)
@@ -187,9 +189,9 @@ class _KeptService(Record, dict=True):
         """Return the Service's ports that worked before, and whose targetPort `pods` lack."""
         endpoints = self.endpoints
         old_specs = (pod.spec for pod in self.served)
-        broken_before = {port.port for port in endpoints.unresolved(self.old, old_specs)}
+        broken_before = {port.port for port in endpoints.unresolved_ports(self.old, old_specs)}
         lost: list[ServicePort] = []
-        for port in endpoints.unresolved(self.new, (pod.spec for pod in pods)):
+        for port in endpoints.unresolved_ports(self.new, (pod.spec for pod in pods)):
             if port.port in broken_before:
                 continue
             # A port of an injected sidecar is in no template, but the new pods will have it too.
@@ -384,7 +386,7 @@ def _doubts_without_cluster(
     This is never a risk, because the Service may be meant for pods of other manifests.
     """
     what = "may lead to no pod"
-    if workload := endpoints.pinned_by(service, backends):
+    if workload := endpoints.workload_selected_by_hash(service, backends):
         # The selector matches this workload, except for the hash of its template.
         key = endpoints.revision_label(workload)
         name = ObjectName.of(service)
@@ -398,7 +400,7 @@ def _doubts_without_cluster(
     selected = [pod.spec for _, pod in backends if selects(service, pod)]
     if not selected:
         yield _service_doubt(service, what, "it selects no pod of these manifests")
-    elif ports := endpoints.unresolved(service, selected):
+    elif ports := endpoints.unresolved_ports(service, selected):
         why = f"its pods in these manifests have no port named {ports[0].target_port}"
         yield _service_doubt(service, what, why, _port_field(ports[0]))
 
@@ -435,6 +437,6 @@ def _service_doubt(service: Service, what: str, why: str = "", *fields: SuspectF
     `fields` are the fields that may be at fault, apart from the selector.
     """
     name = ObjectName.of(service)
-    all_fields = (*fields, *suspects.at("spec.selector"))
+    all_fields = (*fields, *suspects.fields_at("spec.selector"))
     origin = RiskOrigin(name, f"{name} {what}", why, suspects=all_fields, about=_ABOUT)
     return Doubt.of(origin, DoubtCode.TRAFFIC, is_about_outcome=False)

@@ -27,7 +27,7 @@ from kschedx.model.cluster.references import ObjectIdentity, ObjectName
 from kschedx.model.cluster.scalers import scaler_of
 from kschedx.model.ecosystem.drift import DRIFT_RULES
 from kschedx.model.snapshot.admission.field_owners import field_owners
-from kschedx.model.snapshot.admission.field_sets import covers, fields_of
+from kschedx.model.snapshot.admission.field_sets import covers_path, fields_of
 from kschedx.model.snapshot.allow_list import apply_allow_list
 from kschedx.model.snapshot.files.other_resources import ReplicaRange
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -55,7 +55,9 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
         if scaling.drops:
             yield from _dropped_replicas(target, scaling)
         elif target.before and not scaling.why_off:
-            yield from _undone_scaling(target.shown, scaling.now, scaling.applied, scaling.limits)
+            yield from _undone_scaling(
+                target.shown_name, scaling.now, scaling.applied, scaling.limits
+            )
 
     # The subjects are the workloads that the simulation has changed on purpose.
     world = change.world
@@ -90,16 +92,18 @@ def _dropped_replicas(target: Target, scaling: Scaling) -> Iterator[Risk]:
     """Yield the risks of a manifest that lowers the replicas which an autoscaler has set."""
     # If another manager owns the field, a server-side apply only gets through by force.
     forced = "with --force-conflicts, " if target.conflicts else ""
-    clause = f"{forced}{scaling.drop(target.shown)}"
+    clause = f"{forced}{scaling.describe_drop(target.shown_name)}"
     origin = RiskOrigin(
-        target.shown,
-        scaling.drop(target.shown),
-        scaling.afterwards,
+        target.shown_name,
+        scaling.describe_drop(target.shown_name),
+        scaling.clause_after_drop,
         (Row(Label.WHY, scaling.cause),) if scaling.cause else (),
         facts=scaling.reset,
-        suspects=suspects.at("spec.replicas"),
+        suspects=suspects.fields_at("spec.replicas"),
     )
-    risk = Risk(RiskCode.UNDONE, target.shown, clause).caused_by(RiskTopic.RESET_REPLICAS, origin)
+    risk = Risk(RiskCode.UNDONE, target.shown_name, clause).caused_by(
+        RiskTopic.RESET_REPLICAS, origin
+    )
     # Taking more than half of a workload's pods is a risk of its own.
     if isinstance(target.before, Workload) and 2 * scaling.applied < target.before.replicas:
         yield replace(risk, code=RiskCode.REMOVED)
@@ -117,7 +121,7 @@ def _undone_write(write: Write, snapshot: Snapshot, *, is_by_hand: bool) -> Iter
     custom_owner = operator_of(old) if old else None
     if old is None or isinstance(old, Pod):
         return
-    if not (is_by_hand or custom_owner) or not write.matters:
+    if not (is_by_hand or custom_owner) or not write.has_relevant_change:
         return
     if new and _only_restarts(write):
         return
@@ -149,7 +153,7 @@ def _spec(item: Object) -> object:
 
 def _only_restarts(write: Write) -> bool:
     """Return whether the write changes at most the annotation of `kubectl rollout restart`."""
-    return write.is_compared and all(
+    return write.is_fully_compared and all(
         change.path[-1] == RESTART_ANNOTATION for change in write.changes
     )
 
@@ -165,14 +169,16 @@ def _changes_applied_field(write: Write, old: Object, snapshot: Snapshot) -> boo
     schema = schema_in(write.after)
     changed_paths = {change.path for change in write.changes}
     # `owners.own` has the fields of the spec that the last apply set, in the form of managedFields.
-    if owners.own and any(covers({"f:spec": owners.own}, path, schema) for path in changed_paths):
+    if owners.own and any(
+        covers_path({"f:spec": owners.own}, path, schema) for path in changed_paths
+    ):
         return True
 
     # The manifest may have any field whose owner is unknown, or that another manager has taken.
     possibly_applied = fields_of(write.before or as_document(old), schema)
     if owners.own is not None:
         possibly_applied["f:spec"] = owners.others if owners.server_side else {}
-    if any(covers(possibly_applied, path, schema) for path in changed_paths):
+    if any(covers_path(possibly_applied, path, schema) for path in changed_paths):
         return None
     if write.named and write.named.manifest:
         return None  # the write is an apply too, and the next apply may remove what it adds

@@ -14,7 +14,7 @@ from kschedx.changes.deploy.target import SAME
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.webhooks import MutatingAdmissionPolicy
-from kschedx.model.cluster.mutations.addition import assumptions_on
+from kschedx.model.cluster.mutations.addition import describe_additions
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.admission.admit import Admission
@@ -42,10 +42,10 @@ def assumed_additions(
     already_stated = {origin.object for origin in origins if origin.has_assumptions}
     admission = Admission(applied.with_non_workloads, applied.control_plane.server)
     for target in applied.targets:
-        if target.change == SAME or target.shown in already_stated:
+        if target.change == SAME or target.shown_name in already_stated:
             continue
-        for clause in assumptions_on([next_pod_of(target.item, admission)], assumed=True):
-            yield AssumedAddition(clause, target.shown)
+        for clause in describe_additions([next_pod_of(target.item, admission)], assumed=True):
+            yield AssumedAddition(clause, target.shown_name)
 
 
 def notes_on_additions(additions: Iterable[AssumedAddition]) -> Iterator[str]:
@@ -59,7 +59,7 @@ def notes_on_additions(additions: Iterable[AssumedAddition]) -> Iterator[str]:
         yield f"it makes {format_count(more, 'more assumption')} of this kind"
 
 
-def under_new_policies(applied: SimulatedApply) -> Iterator[tuple[ObjectName, str]]:
+def workloads_under_new_policies(applied: SimulatedApply) -> Iterator[tuple[ObjectName, str]]:
     """Yield the workloads whose pods a new MutatingAdmissionPolicy may change, with the reason.
 
     Only new policies count, because running pods show the effect of the existing ones.
@@ -76,7 +76,7 @@ def under_new_policies(applied: SimulatedApply) -> Iterator[tuple[ObjectName, st
         namespace = applied.with_non_workloads.get(Namespace, target.item.namespace)
         labels = target.template.metadata.labels
         for matcher in matchers:
-            if matcher.sees_new_pods and matcher.selects(namespace, labels):
+            if matcher.matches_new_pods and matcher.selects(namespace, labels):
                 why = f"the new MutatingAdmissionPolicy {matcher.name} may change its pods"
-                yield target.shown, why
+                yield target.shown_name, why
                 break

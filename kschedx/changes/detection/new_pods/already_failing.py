@@ -11,12 +11,12 @@ from typing import Final
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.target import CHANGED, Target, image_repositories
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
-from kschedx.changes.detection.new_pods.pending import wanted_pods
-from kschedx.changes.scenarios.pods import state_on_node, why_not_removed
+from kschedx.changes.detection.new_pods.pending import count_wanted_pods
+from kschedx.changes.scenarios.pods import describe_unready_pod, why_not_removed
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.cluster.daemon_pods import misspelled_selector
+from kschedx.model.cluster.daemon_pods import describe_misspelled_selector
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.kinds import ROLLED_OUT
@@ -28,15 +28,19 @@ _OUTLOOK: Final = (
 )
 
 
-def already_failing(analysis: NewPodAnalysis) -> Iterator[RiskOrigin]:
+def find_already_failing(analysis: NewPodAnalysis) -> Iterator[RiskOrigin]:
     """Yield the written workloads whose pods are refused, Pending or not Ready, and stay so."""
     applied = analysis.applied
-    stuck = {rollout.target.shown for rollout in analysis.rollouts if rollout.result.outcome.stops}
+    stuck = {
+        rollout.target.shown_name
+        for rollout in analysis.rollouts
+        if rollout.result.outcome.may_not_finish
+    }
     if applied.before.assumed_nodes:
         return  # without a real cluster, the existing pods are made up
     reasons: dict[ObjectName, str] = {}
     for target in applied.targets:
-        name = target.shown
+        name = target.shown_name
         if target.rollable is None or target.why_not_simulated:
             continue
         if target.before is None:
@@ -61,7 +65,7 @@ def _add_failing_resources(applied: SimulatedApply, reasons: dict[ObjectName, st
 
     These are pods that the change leaves alone, such as those of the resource's Jobs.
     """
-    for change in applied.plan.resources:
+    for change in applied.plan.resource_changes:
         if not reasons.get(change.shown) and _why_not_ready(applied, change.other_pods):
             reasons[change.shown] = _why_not_ready(applied.rolled_out, change.other_pods)
 
@@ -73,8 +77,8 @@ def _lasting_selector_typo(applied: SimulatedApply, target: Target, old: Object)
     """
     if applied.pods(target):
         return ""
-    old_typo = misspelled_selector(old, applied.world.cluster)
-    new_typo = misspelled_selector(target.item, applied.world.cluster)
+    old_typo = describe_misspelled_selector(old, applied.world.cluster)
+    new_typo = describe_misspelled_selector(target.item, applied.world.cluster)
     return new_typo if old_typo else ""
 
 
@@ -83,7 +87,7 @@ def _check_predecessors(applied: SimulatedApply, target: Target) -> Iterator[Ris
 
     A predecessor has the same name and another kind, or is deleted and has one of the same images.
     """
-    name = target.shown
+    name = target.shown_name
     before = applied.before
     with_same_name = (before.get(kind, key_of(target.item)) for kind in ROLLED_OUT)
     pruned = (removed for removed in applied.plan.pruned if isinstance(removed, Rollable))
@@ -94,8 +98,8 @@ def _check_predecessors(applied: SimulatedApply, target: Target) -> Iterator[Ris
     )
     for old in filter(None, (*with_same_name, *with_same_image)):
         unready = applied.control_plane.initial_state(before).unready
-        for live in unready.of(Owner.of(old)):
-            if unready.may_recur(live, target.template.spec):
+        for live in unready.failing_pods_of(Owner.of(old)):
+            if unready.fault_may_recur(live, target.template.spec):
                 headline = (
                     f"{name} takes the place of {ObjectName.of(old)}, which is already failing"
                 )
@@ -107,12 +111,12 @@ def _check_predecessors(applied: SimulatedApply, target: Target) -> Iterator[Ris
 
 def _why_failing(applied: SimulatedApply, target: Target) -> str:
     """Return why the workload lacks a Ready pod at the end of the simulation; "" if it does not."""
-    if refusals := applied.scenario.refused.get(target.shown):
+    if refusals := applied.scenario.refused.get(target.shown_name):
         return refusals[0].message
-    if possible_refusal := applied.scenario.doubts.get(target.shown):
+    if possible_refusal := applied.scenario.doubts.get(target.shown_name):
         return possible_refusal.message
     keys = [live.key for live in applied.pods(target)]
-    wanted = wanted_pods(applied, target)
+    wanted = count_wanted_pods(applied, target)
     return _why_not_ready(applied, keys, wanted) or applied.world.actors.doubt(target.owner)
 
 
@@ -135,12 +139,15 @@ def _why_not_ready(applied: SimulatedApply, keys: Iterable[str], wanted: int = 0
         ]
     for live in sorted(unready, key=lambda live: live.terminating):
         # A pod that the simulation has made, or that has only just started, is not failing yet.
-        if live.key not in world.initial.store.pods or live.key in world.initial.unready.young:
+        if (
+            live.key not in world.initial.store.pods
+            or live.key in world.initial.unready.just_started
+        ):
             continue
         if live.terminating:
             return f"pod {live.pod.name} {why_not_removed(world, live)}"
         if live.node:
-            return f"pod {live.pod.name} {state_on_node(live, world)}"
+            return f"pod {live.pod.name} {describe_unready_pod(live, world)}"
         scheduler = applied.control_plane.scheduler_for(live.pod)
         diagnosed = DiagnosedPod.of(live.view, world.cluster, scheduler)
         return f"pod {live.pod.name} is Pending, because {diagnosed.reason}"

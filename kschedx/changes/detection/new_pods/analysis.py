@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from kschedx.base.record import Record, cached_property
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.detection.new_pods.pending import NewPods
-from kschedx.changes.detection.new_pods.rollouts import WrittenRollout, uncertain_rollouts
+from kschedx.changes.detection.new_pods.rollouts import WrittenRollout, simulate_unproved_rollouts
 from kschedx.changes.detection.next_runs import lacked_room_before
 from kschedx.changes.detection.result import AssessmentOptions
 from kschedx.model.api.optional import LOCAL_QUEUE, QUEUE_LABEL
@@ -22,7 +22,7 @@ from kschedx.model.snapshot.kinds import KUEUE
 
 if TYPE_CHECKING:
     from kschedx.changes.detection.new_pods.kueue_jobs import KueueJobs
-    from kschedx.changes.detection.new_pods.volcano_jobs import JobOutcome
+    from kschedx.changes.detection.new_pods.volcano_jobs import VolcanoJobOutcome
 
 
 class NewPodAnalysis(Record, dict=True):
@@ -39,7 +39,7 @@ class NewPodAnalysis(Record, dict=True):
     @cached_property
     def without_room_anyway(self) -> Collection[ObjectName]:
         """The written CronJobs whose next run has no room, and had none before the change."""
-        if self.options.as_it_stands:
+        if self.options.reports_existing_problems:
             return ()  # problems that are older than the change are to be reported too
         before = self.options.before or self.applied.before
         applied = self.new_pods.applied
@@ -48,7 +48,7 @@ class NewPodAnalysis(Record, dict=True):
             target for target in applied.new_or_scaled if applied.world.refusal_of(target.owner)
         ]
         names = (
-            target.shown
+            target.shown_name
             for target in (*without_node, *over_quota)
             if lacked_room_before(target, before, applied.control_plane)
         )
@@ -58,11 +58,11 @@ class NewPodAnalysis(Record, dict=True):
     def rollouts(self) -> Sequence[WrittenRollout]:
         """The simulated rollouts of the changed workloads, except those proved to be harmless."""
         # Only the findings of `check` show whether a stuck rollout could be rolled back.
-        undo = self.options.undo and self.options.as_it_stands
-        return list(uncertain_rollouts(self.applied, undo=undo))
+        undo = self.options.undo and self.options.reports_existing_problems
+        return list(simulate_unproved_rollouts(self.applied, undo=undo))
 
     @cached_property
-    def volcano_jobs(self) -> Sequence[JobOutcome]:
+    def volcano_jobs(self) -> Sequence[VolcanoJobOutcome]:
         """Volcano's decision about each new Volcano job of the manifests."""
         if not (jobs := self.applied.plan.manifests.new_volcano_jobs(self.applied.before)):
             return ()
@@ -89,6 +89,6 @@ class NewPodAnalysis(Record, dict=True):
         return replay_kueue_jobs(applied)
 
     @property
-    def placed_by_kueue(self) -> Collection[ObjectName]:
+    def decided_by_kueue(self) -> Collection[ObjectName]:
         """The new workloads for which the replay of Kueue decides whether the pods get nodes."""
-        return self.kueue.judged if self.kueue else ()
+        return self.kueue.decided_names if self.kueue else ()

@@ -10,7 +10,7 @@ from typing import Final, Self
 
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import format_count
-from kschedx.changes.detection.suspects import of_diagnosis
+from kschedx.changes.detection.suspects import fields_for_diagnosis
 from kschedx.changes.verdicts.origin import SuspectField
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.table import all_remarks, diagnose
@@ -54,7 +54,7 @@ class DiagnosedPod(Record, dict=True):
     @property
     def suspects(self) -> tuple[SuspectField, ...]:
         """The fields of the manifest that may be at fault."""
-        return of_diagnosis(self.diagnosis, self.evidence)
+        return fields_for_diagnosis(self.diagnosis, self.evidence)
 
     @property
     def unknown_reason(self) -> str:

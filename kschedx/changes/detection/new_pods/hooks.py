@@ -17,7 +17,7 @@ from kschedx.changes.detection.facts import HookBeforeClaim
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.new_pods.phases import issues_of_phase
 from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.changes.verdicts.risk import Issue, Risk, RiskTopic, origin_of, restated
+from kschedx.changes.verdicts.risk import Issue, Risk, RiskTopic, origin_of, with_origin_fields
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.cluster.claims import named_claims
@@ -31,7 +31,7 @@ def hook_issues(analysis: NewPodAnalysis) -> Iterator[Issue]:
     """Yield the issues of each group of hooks, in the cluster as it is when that group starts."""
     plan = analysis.applied.plan
     for hooks in hook_groups(plan):
-        runs_before_manifests = hooks[0].before
+        runs_before_manifests = hooks[0].runs_before
         if not runs_before_manifests:
             yield from _issues_after_manifests(analysis, hooks)
             continue
@@ -53,7 +53,7 @@ def _blame_later_claim(issue: Issue, hook: Hook, plan: ApplyPlan) -> Issue:
         origin_of(issue),
         label=f"its claim {claim_name} is only created after the hook",
         facts=HookBeforeClaim(hook.event),
-        suspects=tuple(suspects.claim_name(claim_name)),
+        suspects=tuple(suspects.claim_name_fields(claim_name)),
         cause=(),
     )
     # A first install, the earlier manifests (--base) or a real cluster shows that the claim is new.
@@ -95,7 +95,7 @@ def _issues_after_manifests(analysis: NewPodAnalysis, hooks: Sequence[Hook]) -> 
     after_rollouts = _simulate_group(analysis, applied.rolled_out.after, hooks)
     before_rollouts = after_rollouts
     has_rollouts = applied.rolled_out is not applied
-    is_helm_hook = hooks[0].alone  # only Helm runs its hooks one by one
+    is_helm_hook = hooks[0].runs_alone  # only Helm runs its hooks one by one
     if after_rollouts and has_rollouts and is_helm_hook:
         before_rollouts = _simulate_group(analysis, applied.after, hooks)
     unplaced_anyway = {
@@ -120,5 +120,5 @@ def _simulate_group(
     for issue in issues_of_phase(phase, analysis):
         origin = origin_of(issue)
         headline = f"as a {event_by_name[origin.object]} hook, {origin.headline}"
-        issues.append(restated(issue, headline=headline))
+        issues.append(with_origin_fields(issue, headline=headline))
     return issues

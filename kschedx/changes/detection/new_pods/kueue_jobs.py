@@ -13,8 +13,8 @@ from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.operated.pod_sets import pod_sets_of, whole_of
 from kschedx.changes.deploy.target import NEW, Target
 from kschedx.changes.detection.facts import JobNotAdmitted
-from kschedx.changes.detection.pod_counts import pods_would_not
-from kschedx.changes.detection.suspects import of_diagnosis
+from kschedx.changes.detection.pod_counts import format_pods_would_not
+from kschedx.changes.detection.suspects import fields_for_diagnosis
 from kschedx.changes.scenarios.pending_pod import pending_summary
 from kschedx.changes.verdicts.origin import RiskOrigin, SuspectField
 from kschedx.diagnosis.explain.diagnoses.table import diagnose
@@ -22,9 +22,9 @@ from kschedx.diagnosis.explain.kueue.clauses import in_flavors
 from kschedx.diagnosis.explain.kueue.diagnoses import AdmissionNotChecked, diagnose_admission
 from kschedx.diagnosis.explain.kueue.diagnosis import AdmissionDiagnosis
 from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence
-from kschedx.diagnosis.explain.kueue.never_admitted import NoWorkload, is_managed
+from kschedx.diagnosis.explain.kueue.never_admitted import NoWorkload, is_namespace_managed
 from kschedx.diagnosis.explain.kueue.node_fit import NodeCheck, NodeFit
-from kschedx.diagnosis.explain.kueue.owners import Queued, planned_workload, pod_set_of
+from kschedx.diagnosis.explain.kueue.owners import QueuedJob, planned_workload, pod_set_of
 from kschedx.diagnosis.explain.kueue.view import KueueView
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api import kueue as api
@@ -88,7 +88,7 @@ class KueueJob(Record):
         pods_to_remove = (pod for pod in running if not is_one_per_node(pod))
         return nodes.place(tolerant_pods, pods_to_remove)
 
-    def origin(self, headline: str, label: str) -> RiskOrigin:
+    def origin_at_queue_label(self, headline: str, label: str) -> RiskOrigin:
         """Return a problem of this job that is reported at the line of its queue label.
 
         `headline` says what would happen, and `label` is the cause in a few words.
@@ -106,7 +106,7 @@ class KueueJobs(Record, dict=True):
     jobs: Sequence[KueueJob]
 
     @cached_property
-    def judged(self) -> Collection[ObjectName]:
+    def decided_names(self) -> Collection[ObjectName]:
         """The new workloads that are never admitted, or whose pods this replay has placed on nodes.
 
         The replay knows the node selectors and tolerations that a flavor adds to the pods, so its
@@ -124,7 +124,9 @@ class KueueJobs(Record, dict=True):
             diagnosis = job.diagnosis
             admits_each_pod = evidence.queued.integration.admits_each_pod
             what = f"all pods of {job.name}" if admits_each_pod else job.name
-            origin = job.origin(f"Kueue would not admit {what}", diagnosis.reason(evidence))
+            origin = job.origin_at_queue_label(
+                f"Kueue would not admit {what}", diagnosis.reason(evidence)
+            )
             rows = tuple(diagnosis.rows(evidence))
             yield replace(origin, rows=rows, facts=JobNotAdmitted(evidence, diagnosis))
 
@@ -142,10 +144,10 @@ class KueueJobs(Record, dict=True):
             quota_rows = [Row(Label.QUOTA, f"Kueue can admit it{flavors}")] if flavors else []
             yield RiskOrigin(
                 job.name,
-                pods_would_not(missing, fit.wanted, job.name, "get a node"),
+                format_pods_would_not(missing, fit.wanted, job.name, "get a node"),
                 fit.reason,
                 (*pending_summary(fit.unplaced, str(job.name)).rows, *quota_rows),
-                suspects=of_diagnosis(diagnose(fit.unplaced), fit.unplaced),
+                suspects=fields_for_diagnosis(diagnose(fit.unplaced), fit.unplaced),
                 amount=missing,
             )
 
@@ -163,10 +165,10 @@ class KueueJobs(Record, dict=True):
             ):
                 continue
             if isinstance(job.diagnosis, AdmissionNotChecked):
-                yield job.origin(headline, job.diagnosis.cause)
+                yield job.origin_at_queue_label(headline, job.diagnosis.cause)
             elif job.is_new and job.suspended and evidence.fit is None:
                 headline = f"{job.name} is only partly checked"
-                yield job.origin(headline, "its pods were not placed on nodes")
+                yield job.origin_at_queue_label(headline, "its pods were not placed on nodes")
 
 
 class _SubmittedJob(Record):
@@ -194,9 +196,9 @@ def replay_kueue_jobs(applied: SimulatedApply) -> KueueJobs:
         owner = Owner(submission.name.kind, submission.name.namespace, submission.name.name)
         suspended = is_suspended(item)
         # First ask whether Kueue would create a Workload at all.
-        queued = Queued(owner, None, Object(metadata=submission.metadata))
+        queued = QueuedJob(owner, None, Object(metadata=submission.metadata))
         without_workload = AdmissionEvidence(queued, kueue)
-        if not is_managed(without_workload) and not suspended:
+        if not is_namespace_managed(without_workload) and not suspended:
             continue  # Kueue ignores this namespace, so the job simply runs
         no_workload = NoWorkload.of(without_workload)
         diagnosis: AdmissionDiagnosis
@@ -204,8 +206,10 @@ def replay_kueue_jobs(applied: SimulatedApply) -> KueueJobs:
             evidence = without_workload
             diagnosis = no_workload
         else:
-            # With `alone`, the pods need only fit once other jobs have ended.
-            evidence = AdmissionEvidence(Queued(owner, workload, item), kueue, nodes, alone=True)
+            # With `ignores_other_jobs`, the pods need only fit once other jobs have ended.
+            evidence = AdmissionEvidence(
+                QueuedJob(owner, workload, item), kueue, nodes, ignores_other_jobs=True
+            )
             diagnosis = diagnose_admission(evidence)
         is_new = submission.target is None or submission.target.change == NEW
         jobs.append(KueueJob(submission.name, evidence, diagnosis, is_new, suspended))
@@ -220,7 +224,7 @@ def _node_check(applied: SimulatedApply, submitted: Sequence[_SubmittedJob]) -> 
     plane = applied.control_plane
     cluster = applied.world.cluster.without_pods(simulated_keys)
     autoscaling = plane.autoscaling
-    scale_up = (lambda view: autoscaling.of(view).answer) if autoscaling else None
+    scale_up = (lambda view: autoscaling.model_for(view).answer) if autoscaling else None
     return NodeCheck(cluster, plane.scheduler_for, plane.server, scale_up)
 
 
@@ -247,7 +251,7 @@ def _submitted_workloads(applied: SimulatedApply, snapshot: Snapshot) -> Iterato
         for cron_job in manifests.cron_jobs
     }
     for target in applied.targets:
-        name = target.shown
+        name = target.shown_name
         item = target.item
         workload = target.workload
         integration = integration_of(name.kind)
@@ -293,7 +297,7 @@ def _has_several_flavors(local_queue: LocalQueue | None, snapshot: Snapshot) -> 
 def _submitted_resources(applied: SimulatedApply) -> Iterator[_SubmittedJob]:
     """Yield the custom resources of the manifests that name a queue, such as a RayJob."""
     manifests = applied.plan.manifests
-    for change in applied.plan.resources:
+    for change in applied.plan.resource_changes:
         item = change.written[0]
         if QUEUE_LABEL not in item.metadata.labels:
             continue

@@ -14,8 +14,8 @@ from kschedx.changes.deploy.target import SAME
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.facts import PodsNotCreated
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
-from kschedx.changes.detection.new_pods.pending import counted_pods, wanted_pods
-from kschedx.changes.detection.pod_counts import part_of, pods_would_not
+from kschedx.changes.detection.new_pods.pending import count_wanted_pods, pod_total_and_noun
+from kschedx.changes.detection.pod_counts import format_part_of_total, format_pods_would_not
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Obstacle, RiskTopic
 from kschedx.diagnosis.rows.refusals import class_rows, refusal_reason, refusal_rows
@@ -35,7 +35,7 @@ def refused_pods(analysis: NewPodAnalysis) -> Iterator[Obstacle]:
         if origin.object not in analysis.without_room_anyway
     )
     refused = (*_invalid_pods(applied), *newly_over_quota)
-    unreported = {target.shown: target for target in applied.targets if target.workload}
+    unreported = {target.shown_name: target for target in applied.targets if target.workload}
     for origin in sorted(refused, key=lambda origin: (str(origin.object), origin.about)):
         # The search for fixes starts from `facts`, which only a workload's first refusal gets.
         target = unreported.pop(origin.object, None)
@@ -48,18 +48,18 @@ def refused_pods(analysis: NewPodAnalysis) -> Iterator[Obstacle]:
 def _invalid_pods(applied: SimulatedApply) -> Iterator[RiskOrigin]:
     """Report pods that the API server rejects no matter which other pods exist."""
     for target in applied.targets:
-        for refusal in applied.scenario.refused.get(target.shown, ()):
+        for refusal in applied.scenario.refused.get(target.shown_name, ()):
             pods = "" if target.is_bare_pod else "the pods of "
             # An old refusal gets another `about`. Otherwise the same finding for the earlier
             # manifests (--base) would hide the refusal of a changed workload.
             is_old = target.change == SAME
             refuses = "still refuses" if is_old else "would refuse"
             yield RiskOrigin(
-                target.shown,
-                f"the API server {refuses} {pods}{target.shown}",
+                target.shown_name,
+                f"the API server {refuses} {pods}{target.shown_name}",
                 refusal_reason(refusal),
                 (*refusal_rows(refusal), *class_rows(refusal, applied.after)),
-                suspects=suspects.of_refusal(refusal),
+                suspects=suspects.fields_for_refusal(refusal),
                 about=f"still {refusal.about}" if is_old else refusal.about,
                 cause=(refusal.message,),
                 refusal=refusal,
@@ -75,28 +75,33 @@ def _pods_over_quota(applied: SimulatedApply) -> Iterator[RiskOrigin]:
             pod = world.cluster.view(world.admission.admit_pod(target.item))
             refusal = world.admission.quota_refusal(pod)
             yield RiskOrigin(
-                target.shown,
-                f"the API server would refuse {target.shown}",
+                target.shown_name,
+                f"the API server would refuse {target.shown_name}",
                 refusal_reason(refusal) if refusal else "",
                 tuple(refusal_rows(refusal)) if refusal else (),
-                suspects=suspects.of_quota(target.item.spec, refusal.resource) if refusal else (),
+                suspects=suspects.fields_for_quota(target.item.spec, refusal.resource)
+                if refusal
+                else (),
                 about="quota",
             )
         for controller, why in sorted(world.blocked.reasons.items()):
             # The blocked controller may be a ReplicaSet that the written Deployment owns.
             if target.owner not in (controller, world.store.owner_of(controller)):
                 continue
-            missing = wanted_pods(applied, target) - len(applied.pods(target))
-            wanted, noun = counted_pods(applied, target, applied.pods(target))
-            effect = f"{part_of(missing, wanted, noun)} cannot be created"
+            missing = count_wanted_pods(applied, target) - len(applied.pods(target))
+            wanted, noun = pod_total_and_noun(applied, target, applied.pods(target))
+            effect = f"{format_part_of_total(missing, wanted, noun)} cannot be created"
             # If some pods are created, there may just be too many replicas.
-            replica_fields = suspects.replicas(wanted) if missing < wanted else ()
-            fields = suspects.of_refusal(why)
+            replica_fields = suspects.replica_fields(wanted) if missing < wanted else ()
+            fields = suspects.fields_for_refusal(why)
             if isinstance(why, QuotaRefusal) and why.need:  # 0 if a required request is missing
-                fields = (*replica_fields, *suspects.of_quota(target.template.spec, why.resource))
+                fields = (
+                    *replica_fields,
+                    *suspects.fields_for_quota(target.template.spec, why.resource),
+                )
             yield RiskOrigin(
-                target.shown,
-                pods_would_not(missing, wanted, target.shown, "be created", noun),
+                target.shown_name,
+                format_pods_would_not(missing, wanted, target.shown_name, "be created", noun),
                 refusal_reason(why),
                 tuple(refusal_rows(why, missing)),
                 suspects=fields,
@@ -115,7 +120,7 @@ def _existing_hooks(plan: ApplyPlan) -> Iterator[RiskOrigin]:
     no effect if the Job has succeeded and is unchanged.
     """
     tool_applies_hooks = (
-        plan.release.server_side or plan.manifests.hook_rules.deploy_tool is ARGO_CD
+        plan.release_owners.server_side or plan.manifests.hook_rules.deploy_tool is ARGO_CD
     )
     for hook in plan.manifests.hooks:
         earlier_job = plan.earlier_run(hook)

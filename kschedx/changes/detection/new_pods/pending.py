@@ -16,11 +16,11 @@ from kschedx.base.words import format_count, inflect, join_names
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.target import SCALED, Target
 from kschedx.changes.detection import suspects
-from kschedx.changes.detection.pod_counts import part_of, pods_would_not
+from kschedx.changes.detection.pod_counts import format_part_of_total, format_pods_would_not
 from kschedx.changes.scenarios.pending_pod import with_autoscaler
 from kschedx.changes.verdicts.origin import RiskFacts, RiskOrigin
 from kschedx.diagnosis.explain.autoscaling.simulated import (
-    not_checked_in,
+    describe_not_checked,
     why_scale_up_is_unknown,
 )
 from kschedx.diagnosis.explain.resources.shortage import Shortage
@@ -47,7 +47,7 @@ class PendingPods(Record):
 
     target: Target
     pods: Sequence[LivePod]
-    first: DiagnosedPod
+    first_pod: DiagnosedPod
     """The first of `pods`, with the reason why it has no node."""
     unknown_reason: str
     """The reason why kschedx cannot tell whether the pods get a node; empty if it can tell."""
@@ -58,17 +58,17 @@ class PendingPods(Record):
 
         Empty if it does try.
         """
-        held = self.first.attempt.held
-        situation = self.first.evidence.situation
+        held = self.first_pod.attempt.held
+        situation = self.first_pod.evidence.situation
         if held is None or situation is Situation.REJECTED_BEFORE_NODES:
             return ""
         if isinstance(held.causes[0], SchedulerNotServed):
             # The diagnosis of this case speaks of what a real pod has recorded, and there is none.
             return held.causes[0].sentence()
-        return self.first.reason
+        return self.first_pod.reason
 
     @property
-    def rejected(self) -> bool:
+    def is_rejected(self) -> bool:
         """Whether it is certain that the scheduler tries to place the pods and finds no node."""
         return not self.unknown_reason and not self.held_reason
 
@@ -80,7 +80,7 @@ class PodsWithoutNode(RiskFacts):
     pending: PendingPods
     not_created: int
     """The number of the workload's pods that do not exist yet, and will need a node too."""
-    alike: Sequence[Target] = ()
+    with_same_diagnosis: Sequence[Target] = ()
     """The other written workloads whose pods the scheduler rejects with the same diagnosis."""
 
 
@@ -105,21 +105,21 @@ class BlockedVolume(Record):
 
     def origin(self) -> RiskOrigin:
         """Return the report that the workload's pods would not start."""
-        name = self.target.shown
+        name = self.target.shown_name
         claim = self.volume.claim
         return RiskOrigin(
             name,
-            pods_would_not(self.blocked, self.wanted, name, "start"),
+            format_pods_would_not(self.blocked, self.wanted, name, "start"),
             "its volume is attached to another node",
             tuple(self._rows()),
-            suspects=tuple(suspects.claim_name(claim)),
+            suspects=tuple(suspects.claim_name_fields(claim)),
             about=f"volume of {claim}",
             amount=self.blocked,
         )
 
     def _rows(self) -> Iterator[Row]:
         volume = self.volume
-        claim = relative_name(volume.claim, self.target.shown.namespace)
+        claim = relative_name(volume.claim, self.target.shown_name.namespace)
         yield Row(Label.NEEDS, f"the volume of claim {claim}")
         if volume.pod_count:
             yield Row(Label.USED_BY, f"{format_count(volume.pod_count, 'pod')} on {volume.node}")
@@ -155,7 +155,9 @@ class NewPods(Record, dict=True):
             pods = applied.pods(target) if world.count_unsimulated_pods(target.owner) else []
             if pods and not self._pods_without_node(target):
                 capacity = room_on_empty_nodes(world, pods[0].view)
-                yield PartlySimulated(target, len(pods), wanted_pods(applied, target), capacity)
+                yield PartlySimulated(
+                    target, len(pods), count_wanted_pods(applied, target), capacity
+                )
 
     @property
     def blocked_volumes(self) -> Iterator[BlockedVolume]:
@@ -173,10 +175,12 @@ class NewPods(Record, dict=True):
                 if attached := world.attachments.attached_elsewhere(live.pod, world.snapshot):
                     volumes.append(attached[0])
             if volumes:
-                yield BlockedVolume(target, volumes[0], len(volumes), wanted_pods(applied, target))
+                yield BlockedVolume(
+                    target, volumes[0], len(volumes), count_wanted_pods(applied, target)
+                )
 
     @property
-    def doubted(self) -> Iterator[tuple[Target, str]]:
+    def doubted_starts(self) -> Iterator[tuple[Target, str]]:
         """The workloads with a new pod that has a node and may never start, with the reason."""
         world = self.applied.world
         for target in self.applied.new_or_scaled:
@@ -206,9 +210,9 @@ class NewPods(Record, dict=True):
     def _created_pods(self, target: Target) -> Iterator[LivePod]:
         """Return the workload's pods that did not exist before the simulation."""
         initial = self.applied.world.initial
-        return (live for live in self.applied.pods(target) if not initial.has(live))
+        return (live for live in self.applied.pods(target) if not initial.has_pod(live))
 
-    def without_nodes(self, workloads: Iterable[PendingPods]) -> Iterator[RiskOrigin]:
+    def explain_pending(self, workloads: Iterable[PendingPods]) -> Iterator[RiskOrigin]:
         """Return, for each of `workloads`, the report of how many pods get no node, and why."""
         return map(self._explain_pending, workloads)
 
@@ -218,22 +222,22 @@ class NewPods(Record, dict=True):
         from kschedx.diagnosis.explain.obstacles import Obstacles, obstacles_of
 
         target = pending.target
-        first_pod = pending.first
-        wanted = wanted_pods(self.applied, target)
+        first_pod = pending.first_pod
+        wanted = count_wanted_pods(self.applied, target)
         missing = len(pending.pods)
         workload = target.workload
         not_created = _count_not_created(self.applied, pending, wanted)
         if workload is not None and workload.one_per_node:
             nodes = f"{missing} of {format_count(wanted, 'node')}"
             effect = f"its pod does not fit {nodes}"
-            headline = f"the pod of {target.shown} would not fit {nodes}"
+            headline = f"the pod of {target.shown_name} would not fit {nodes}"
         else:
             missing += not_created
             placed = (live for live in self.applied.pods(target) if live.node)
-            wanted, noun = counted_pods(self.applied, target, placed)
-            pods = "the pod" if workload is None else part_of(missing, wanted, noun)
+            wanted, noun = pod_total_and_noun(self.applied, target, placed)
+            pods = "the pod" if workload is None else format_part_of_total(missing, wanted, noun)
             effect = f"{pods} {inflect(missing, 'gets', 'get')} no node"
-            headline = pods_would_not(missing, wanted, target.shown, "get a node", noun)
+            headline = format_pods_would_not(missing, wanted, target.shown_name, "get a node", noun)
 
         # The first pod stands for all, and is explained like a real Pending pod.
         investigation = investigate(with_autoscaler(first_pod.evidence, self.applied.world))
@@ -245,14 +249,14 @@ class NewPods(Record, dict=True):
 
         # Of these fields, the first that the manifest has is reported.
         fields = first_pod.suspects
-        replica_fields = suspects.replicas(wanted)
+        replica_fields = suspects.replica_fields(wanted)
         if missing < wanted:  # some pods get a node, so there may just be too many
             if target.change == SCALED:
                 fields = (*replica_fields, *fields)
             else:
                 fields = (*fields, *replica_fields)
         return RiskOrigin(
-            target.shown,
+            target.shown_name,
             headline,
             investigation.reason or first_pod.reason,
             (*investigation.rows, *self._manifest_rows(pending, missing), *detail_rows),
@@ -268,12 +272,12 @@ class NewPods(Record, dict=True):
         )
 
     def _others_with_same_diagnosis(self, pending: PendingPods) -> list[Target]:
-        code = pending.first.diagnosis.code
+        code = pending.first_pod.diagnosis.code
         others = (other for other in self.pending if other.target is not pending.target)
         return [
             other.target
             for other in others
-            if other.rejected and other.first.diagnosis.code == code
+            if other.is_rejected and other.first_pod.diagnosis.code == code
         ]
 
     def _manifest_rows(self, pending: PendingPods, missing: int) -> Iterator[Row]:
@@ -282,7 +286,7 @@ class NewPods(Record, dict=True):
         `missing` is the number of pods that get no node, including those that do not exist yet.
         """
         target = pending.target
-        shortage = pending.first.evidence.shortage
+        shortage = pending.first_pod.evidence.shortage
         if shortage is not None and self._others_take_room(shortage, target):
             yield Row(Label.NOTE, "other new pods of these manifests take part of the room")
         if target.workload and target.workload.has_ordinals and len(pending.pods) != missing:
@@ -322,19 +326,19 @@ class NewPods(Record, dict=True):
                 cluster = cluster.with_objects([workload])
         diagnosed = DiagnosedPod.of(first.view, cluster, scheduler)
         unknown_reason = (
-            not_checked_in(world).get(first.key)
+            describe_not_checked(world).get(first.key)
             or diagnosed.unknown_reason
             or why_scale_up_is_unknown(world, first.view)
         )
         return PendingPods(target, pods, diagnosed, unknown_reason)
 
 
-def wanted_pods(applied: SimulatedApply, target: Target) -> int:
+def count_wanted_pods(applied: SimulatedApply, target: Target) -> int:
     """Return the number of pods that the workload should have."""
     return 1 if target.is_bare_pod else controller_of(applied.world, target.owner).desired_pods()
 
 
-def counted_pods(
+def pod_total_and_noun(
     applied: SimulatedApply, target: Target, healthy: Iterable[LivePod]
 ) -> tuple[int, str]:
     """Return the total and the noun for a phrase such as "2 of 5 pods" about a workload.
@@ -342,22 +346,26 @@ def counted_pods(
     `healthy` are the pods without a problem. For an operator's custom resource, only the roles
     that have a pod with a problem are counted, as in "2 of 5 mon pods" for a Ceph cluster.
     """
-    for change in applied.plan.resources:
-        if change.shown != target.shown:
+    for change in applied.plan.resource_changes:
+        if change.shown != target.shown_name:
             continue
         if change.sizes:
-            return change.peers({live.pod.name for live in healthy})
+            return change.count_peer_pods({live.pod.name for live in healthy})
         if change.unsimulated:
-            return wanted_pods(applied, target) + sum(change.unsimulated.values()), "pod"
-    return wanted_pods(applied, target), "pod"
+            return count_wanted_pods(applied, target) + sum(change.unsimulated.values()), "pod"
+    return count_wanted_pods(applied, target), "pod"
 
 
 def _count_unsimulated(applied: SimulatedApply, pending: PendingPods) -> int:
     """Return the number of further pods like the pending ones, which are too many to simulate."""
     target = pending.target
     names = [live.pod.name for live in pending.pods]
-    changes = (resource for resource in applied.plan.resources if resource.shown == target.shown)
-    of_operator = sum(change.unsimulated_like(names) for change in changes)
+    changes = (
+        resource
+        for resource in applied.plan.resource_changes
+        if resource.shown == target.shown_name
+    )
+    of_operator = sum(change.count_unsimulated_peers(names) for change in changes)
     return of_operator + applied.world.count_unsimulated_pods(target.owner)
 
 

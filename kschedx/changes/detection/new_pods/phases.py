@@ -1,6 +1,6 @@
 """Collects what happens to the new pods of one apply, for the detectors of risks.
 
-The modules of this folder each answer one question about those pods, and `result_of_pods` puts
+The modules of this folder each answer one question about those pods, and `assess_new_pods` puts
 their answers into a `ChangeResult`. It serves for the manifests as a whole, and also for a "phase":
 a part that a tool applies and awaits on its own, such as a group of Helm hooks or one stage of an
 Argo Workflow.
@@ -20,17 +20,17 @@ from kschedx.changes.scenarios.rollout.analysis import has_invalid_template
 from kschedx.changes.verdicts.risk import Issue
 
 
-def result_of_pods(analysis: NewPodAnalysis) -> ChangeResult:
+def assess_new_pods(analysis: NewPodAnalysis) -> ChangeResult:
     """Return what keeps new pods from being created, placed or started, and whom they evict."""
     applied = analysis.applied
-    as_it_stands = analysis.options.as_it_stands
+    as_it_stands = analysis.options.reports_existing_problems
     start_obstacles = new_start_obstacles(
         applied.targets, applied.start_obstacles, as_it_stands=as_it_stands
     )
     # With an invalid template, the API server refuses the workload itself ("Refused"). Otherwise
     # it stores the workload, and refuses only its pods ("Stuck").
     invalid = {
-        target.shown
+        target.shown_name
         for target in applied.targets
         if target.rollable and has_invalid_template(target.rollable)
     }
@@ -48,7 +48,7 @@ def result_of_pods(analysis: NewPodAnalysis) -> ChangeResult:
         refusals=refused_workloads,
         obstacles=(*refused_only_pods, *unplaced_pods(analysis), *unstartable_pods(analysis)),
         preemptions=tuple(preempting_pods(analysis)),
-        unknowns=tuple(doubts_about_pods(analysis)),
+        manifest_doubts=tuple(doubts_about_pods(analysis)),
         placement=applied.for_new_pods.result,
     )
 
@@ -59,6 +59,6 @@ def issues_of_phase(phase: ApplyPlan, analysis: NewPodAnalysis) -> list[Issue]:
     `analysis` is that of all manifests. Only its control plane and its options are used.
     """
     applied = ManifestApply.of(phase, analysis.applied.control_plane).simulate()
-    issues = result_of_pods(NewPodAnalysis(applied, analysis.options)).issues
-    names = {target.shown for target in phase.targets}
+    issues = assess_new_pods(NewPodAnalysis(applied, analysis.options)).issues
+    names = {target.shown_name for target in phase.targets}
     return [issue for issue in issues if issue.origin and issue.origin.object in names]

@@ -45,15 +45,15 @@ def preempting_pods(analysis: NewPodAnalysis) -> Iterator[RiskOrigin]:
 def _preemptions_by_new_pods(new_pods: NewPods) -> Iterator[RiskOrigin]:
     """Yield each new or scaled-up workload whose pods have preempted others in the simulation."""
     applied = new_pods.applied
-    new_or_scaled = {target.shown for target in applied.new_or_scaled}
+    new_or_scaled = {target.shown_name for target in applied.new_or_scaled}
     events_by_workload: dict[ObjectName, list[SimulationEvent]] = {}
     for event in applied.world.events:
-        target = applied.by_pod.get(event.pod.key) if event.code == "preempts" else None
-        if target is not None and target.shown in new_or_scaled:
-            events_by_workload.setdefault(target.shown, []).append(event)
+        target = applied.targets_by_pod.get(event.pod.key) if event.code == "preempts" else None
+        if target is not None and target.shown_name in new_or_scaled:
+            events_by_workload.setdefault(target.shown_name, []).append(event)
 
     for name, events in events_by_workload.items():
-        target = applied.by_pod[events[0].pod.key]
+        target = applied.targets_by_pod[events[0].pod.key]
         node_by_victim = {
             victim: event.node for event in events for victim in event.facts["victims"]
         }
@@ -85,14 +85,14 @@ def _preemptions_by_new_pods(new_pods: NewPods) -> Iterator[RiskOrigin]:
 
 def preempting_rollouts(analysis: NewPodAnalysis) -> Iterator[Risk]:
     """Yield the risks for the victims of rollouts that are not stuck, but preempt other pods."""
-    with_victims = [rollout for rollout in analysis.rollouts if rollout.is_preempting]
+    with_victims = [rollout for rollout in analysis.rollouts if rollout.has_victims]
     # Rollouts that are simulated together all see the same victims. Blame those whose own pods
     # preempt, or else the first one.
     to_blame = [rollout for rollout in with_victims if rollout.result.preempts]
     if with_victims and not to_blame:
         to_blame = [with_victims[0]]
     for rollout in to_blame:
-        name = rollout.target.shown
+        name = rollout.target.shown_name
         result = rollout.result
         if result.outcome.finding:
             continue  # it is reported as stuck, together with its victims

@@ -15,10 +15,10 @@ from kschedx.changes.deploy.target import CHANGED, NEW, SAME, Target, workloads_
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.card import outlook_of
 from kschedx.changes.detection.detectors.table import find_issues
-from kschedx.changes.detection.failed_starts import start_origin, start_topic
+from kschedx.changes.detection.failed_starts import describe_start_obstacle, start_topic
 from kschedx.changes.detection.rollout_result import AssessedRollout, RolloutResult
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome, RolloutRun
-from kschedx.changes.verdicts.origin import OF_ROLLOUT, RiskOrigin
+from kschedx.changes.verdicts.origin import ABOUT_ROLLOUT, RiskOrigin
 from kschedx.changes.verdicts.risk import (
     Doubt,
     Issue,
@@ -26,12 +26,12 @@ from kschedx.changes.verdicts.risk import (
     Risk,
     RiskCode,
     RiskTopic,
+    attribute_to_object,
     certainty_verb,
-    located,
 )
 from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.api.workloads.workload import CHANGED_FIELDS
-from kschedx.model.cluster.attachments import disks_of
+from kschedx.model.api.workloads.workload import CHANGED_FIELDS_ANNOTATION
+from kschedx.model.cluster.attachments import single_node_volumes_of
 from kschedx.model.cluster.needs import NeedKind
 from kschedx.model.cluster.references import ObjectName
 from kschedx.replay.simulate.rollout import Rollout
@@ -53,7 +53,7 @@ class WrittenRollout(Record):
         return None if self.is_reordered else AssessedRollout(self.result, risk)
 
     @property
-    def is_preempting(self) -> bool:
+    def has_victims(self) -> bool:
         """Whether other workloads lose pods in the simulation of this rollout."""
         return any(effect.is_bystander for effect in self.result.effects)
 
@@ -64,7 +64,7 @@ class WrittenRollout(Record):
         """
         result = self.result
         return RiskOrigin(
-            self.target.shown,
+            self.target.shown_name,
             headline,
             result.cause,
             result.rows,
@@ -75,7 +75,7 @@ class WrittenRollout(Record):
 
     def issues(self) -> Iterator[Issue]:
         """Yield the rollout's risks and doubts. The module `preemption` reports its victims."""
-        name = self.target.shown
+        name = self.target.shown_name
         result = self.result
         if result.outcome.finding:
             yield from self._deadlock_risks()
@@ -84,10 +84,10 @@ class WrittenRollout(Record):
             outlook = f"{origin.outlook} Whether that happens is not checked."
             yield Doubt.of(replace(origin, outlook=outlook, facts=self.facts()))
         elif result.outcome is RolloutOutcome.NOT_CHECKED:
-            origin = self.origin(f"the rollout of {name} is not checked", OF_ROLLOUT)
+            origin = self.origin(f"the rollout of {name} is not checked", ABOUT_ROLLOUT)
             why = Row(Label.WHY, result.worst.reason, is_detail=True)
             yield Doubt.of(replace(origin, rows=(*origin.rows, why)))
-        if not (result.outcome.finding or self.is_preempting):
+        if not (result.outcome.finding or self.has_victims):
             yield from self._other_issues()
 
     def _deadlock_risks(self) -> Iterator[Risk]:
@@ -96,10 +96,10 @@ class WrittenRollout(Record):
         result = self.result
         rows = [*result.rows, *_detail_rows(result.worst)]
         # The annotation lists changed fields that scheduling ignores, such as env.
-        if fields := target.template.metadata.annotations.get(CHANGED_FIELDS):
+        if fields := target.template.metadata.annotations.get(CHANGED_FIELDS_ANNOTATION):
             rows.append(Row(Label.NOTE, f"it rolls out only because its template changes {fields}"))
         origin = replace(
-            self.origin(deadlock_clause(target.shown, result)),
+            self.origin(deadlock_clause(target.shown_name, result)),
             rows=tuple(rows),
             facts=self.facts(),
             suspects=result.suspects(target.item),
@@ -110,20 +110,20 @@ class WrittenRollout(Record):
             RiskTopic.DEADLOCK if result.outcome is RolloutOutcome.DEADLOCK else RiskTopic.MAY_STOP
         )
         run = result.analysis.worst
-        if run.too_little_room is not None:  # even empty nodes would hold only that many pods
-            excess = run.wanted - run.too_little_room
-            origin = replace(origin, suspects=suspects.replicas(run.wanted), amount=excess)
+        if run.capacity_if_too_small is not None:  # even empty nodes would hold only that many pods
+            excess = run.wanted - run.capacity_if_too_small
+            origin = replace(origin, suspects=suspects.replica_fields(run.wanted), amount=excess)
         obstacle = run.world.cannot_start.get(run.stuck_pod.uid) if run.stuck_pod else None
         # If the pod's own spec or a missing object keeps it from starting, report that instead.
         if obstacle and obstacle.need in (None, NeedKind.OBJECT):
-            failed_start = start_origin(target.shown, obstacle)
+            failed_start = describe_start_obstacle(target.shown_name, obstacle)
             topic = start_topic(obstacle)
             origin = replace(failed_start, outlook=origin.outlook, effects=origin.effects)
         return (risk.caused_by(topic, origin) for risk in result.result.assessment.risks)
 
     def _other_issues(self) -> Iterator[Issue]:
         """Yield the issues of a rollout that neither gets stuck nor preempts, such as an outage."""
-        name = self.target.shown
+        name = self.target.shown_name
         result = self.result
         assessment = result.result.assessment
         for issue in result.result.issues:
@@ -135,10 +135,10 @@ class WrittenRollout(Record):
             # Fixes are searched only for the worst risk, which comes first.
             facts = self.facts(risk) if risk is own_risks[0] else None
             if not risk.origin:
-                yield located(risk, name, facts)
+                yield attribute_to_object(risk, name, facts)
         if result.outcome is not RolloutOutcome.NOT_CHECKED:  # `issues` has a doubt for that case
             for doubt in assessment.doubts:
-                yield located(doubt, name)
+                yield attribute_to_object(doubt, name)
 
 
 def deadlock_clause(name: ObjectName, result: RolloutResult) -> str:
@@ -147,13 +147,13 @@ def deadlock_clause(name: ObjectName, result: RolloutResult) -> str:
     return f"the rollout of {name} {verb} deadlock{result.worst.deadlock_point}"
 
 
-def uncertain_rollouts(applied: SimulatedApply, *, undo: bool) -> Iterator[WrittenRollout]:
+def simulate_unproved_rollouts(applied: SimulatedApply, *, undo: bool) -> Iterator[WrittenRollout]:
     """Simulate and yield the rollouts, except those proved to complete without an outage.
 
     With `undo`, also simulate the rollback of a stuck rollout.
     """
     changed = list(applied.changed)
-    uncertain = [target for target in changed if target.shown not in applied.proved_rollouts]
+    uncertain = [target for target in changed if target.shown_name not in applied.proved_rollouts]
     if uncertain and len(changed) <= MAX_ROLLOUTS_TOGETHER:
         uncertain = changed  # the proof ignores the resources that the other rollouts take
     together = tuple(workloads_of(uncertain)) if len(uncertain) <= MAX_ROLLOUTS_TOGETHER else ()
@@ -162,7 +162,7 @@ def uncertain_rollouts(applied: SimulatedApply, *, undo: bool) -> Iterator[Writt
     going_down = [
         target
         for target in proved
-        if target.rollable and not applied.room_to_spare.stays_up(target.rollable)
+        if target.rollable and not applied.capacity_proof.stays_up(target.rollable)
     ]
     for target in (*uncertain, *going_down):
         assert target.rollable is not None
@@ -173,7 +173,7 @@ def uncertain_rollouts(applied: SimulatedApply, *, undo: bool) -> Iterator[Writt
         if needs_manifest_order:
             rollout = _in_manifest_order(applied, rollout)
         result = RolloutResult.assess_alone(
-            rollout, find_issues, target.dip, undo=undo, new_pods=applied.tests_arrivals
+            rollout, find_issues, target.dip, undo=undo, new_pods=applied.tests_arriving_pods
         )
         reordered = None
         if result.outcome.finding and not needs_manifest_order:
@@ -181,7 +181,7 @@ def uncertain_rollouts(applied: SimulatedApply, *, undo: bool) -> Iterator[Writt
         yield WrittenRollout(target, reordered or result, is_reordered=reordered is not None)
 
 
-def of_refused_rollouts(applied: SimulatedApply, obstacles: Iterable[Obstacle]) -> Iterator[Risk]:
+def refused_rollout_risks(applied: SimulatedApply, obstacles: Iterable[Obstacle]) -> Iterator[Risk]:
     """Yield the risks of rollouts that stop old pods, although their new pods are refused.
 
     `obstacles` are the known problems of the new pods, which include those refusals.
@@ -191,25 +191,25 @@ def of_refused_rollouts(applied: SimulatedApply, obstacles: Iterable[Obstacle]) 
         if topic is RiskTopic.POD_REFUSED:
             first_refusal.setdefault(origin.object, origin)
     for target in applied.targets:
-        if target.change == CHANGED and target.shown in first_refusal and target.rollable:
+        if target.change == CHANGED and target.shown_name in first_refusal and target.rollable:
             rollout = Rollout(applied.control_plane, applied.after, [target.rollable])
             for risk in RolloutResult.assess_alone(rollout, find_issues).result.assessment.risks:
                 # Only a risk about a loss of Ready pods has an effect.
-                if risk.effect and risk.workload == target.shown:
-                    yield risk.caused_by(RiskTopic.POD_REFUSED, first_refusal[target.shown])
+                if risk.effect and risk.workload == target.shown_name:
+                    yield risk.caused_by(RiskTopic.POD_REFUSED, first_refusal[target.shown_name])
 
 
-def of_unusual_starts(applied: SimulatedApply) -> Iterator[Issue]:
+def unusual_start_risks(applied: SimulatedApply) -> Iterator[Issue]:
     """Yield the risks of the new workloads that are paused, gated or slow to start.
 
     The creation of each is simulated as a rollout, which shows a hold or a missed deadline.
     """
-    for target in applied.scenario.simulated(NEW):
+    for target in applied.scenario.simulated_targets(NEW):
         item = target.rollable
         if not item:
             continue
         is_gated = bool(item.template.spec.scheduling_gates)
-        if not (item.paused or is_gated or applied.is_slow(item)):
+        if not (item.paused or is_gated or applied.may_miss_deadline(item)):
             continue
         rollout = Rollout(applied.control_plane, applied.with_non_workloads, [item], also=(item,))
         for risk in RolloutResult.assess_alone(rollout, find_issues).result.assessment.risks:
@@ -217,12 +217,16 @@ def of_unusual_starts(applied: SimulatedApply) -> Iterator[Issue]:
             if risk.code is RiskCode.STUCK and not is_gated:
                 continue
             if risk.part:  # the risk comes from the analysis of the rollout itself
-                yield located(risk, target.shown)
+                yield attribute_to_object(risk, target.shown_name)
 
 
 def _surges_with_disk(applied: SimulatedApply, target: Target) -> bool:
     """Return whether a surge pod must get the node of an old pod, whose volume it needs."""
-    disks = (disk for live in applied.pods(target) for disk in disks_of(live.pod, applied.after))
+    disks = (
+        disk
+        for live in applied.pods(target)
+        for disk in single_node_volumes_of(live.pod, applied.after)
+    )
     return bool(target.rollable and target.rollable.surge_pods) and any(disks)
 
 
@@ -231,7 +235,7 @@ def _written_targets(applied: SimulatedApply) -> list[Target]:
     return [
         target
         for target in applied.targets
-        if target.item is not target.before and target.shown not in applied.scenario.refused
+        if target.item is not target.before and target.shown_name not in applied.scenario.refused
     ]
 
 

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.target import CHANGED, Target
 from kschedx.changes.detection import suspects
-from kschedx.changes.detection.facts import ClaimUsedTwice, Sharers
+from kschedx.changes.detection.facts import ClaimSharers, ClaimUsedTwice
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Obstacle, RiskTopic
 from kschedx.diagnosis.rows.row import Label, Row
@@ -33,7 +33,7 @@ class _Conflict(NamedTuple):
     headline: str
     """The headline, with "{}" for the name of the workload."""
     row: Row
-    sharers: Sharers
+    sharers: ClaimSharers
 
 
 _SURGE_CONFLICT: Final = _Conflict(
@@ -48,14 +48,14 @@ _REPLICA_CONFLICT: Final = _Conflict(
 )
 
 
-def shared_volumes(applied: SimulatedApply) -> Iterator[Obstacle]:
+def shared_volume_obstacles(applied: SimulatedApply) -> Iterator[Obstacle]:
     """Yield the workloads whose pods start only if they get the same node as another pod."""
     claims = applied.plan.manifests.objects.all(PersistentVolumeClaim)
     if not applied.before.assumed_nodes:
         return
     for target in applied.targets:
         item = target.rollable
-        name = target.shown
+        name = target.shown_name
         if item is None:
             continue
         for claim_name in named_claims(item.template.spec):
@@ -76,7 +76,7 @@ def shared_volumes(applied: SimulatedApply) -> Iterator[Obstacle]:
                 f"claim {claim_name} is ReadWriteOnce, so only one node can use it",
                 (conflict.row,),
                 facts=ClaimUsedTwice(conflict.sharers),
-                suspects=tuple(suspects.claim_name(key)),
+                suspects=tuple(suspects.claim_name_fields(key)),
                 about=f"rollout with volume of {key}" if starts_rollout else f"volume of {key}",
             )
             yield RiskTopic.MAY_STOP, origin
@@ -90,7 +90,7 @@ def _find_conflict(
     if (has_several_pods or item.needs_spare_capacity) and not _stays_on_one_node(target, applied):
         return _REPLICA_CONFLICT if has_several_pods else _SURGE_CONFLICT
     if other := _other_user(applied, target, claim_name):
-        why = f"{other.shown} uses it too, and on another node one of them waits"
+        why = f"{other.shown_name} uses it too, and on another node one of them waits"
         return _Conflict("the pod of {} may not start", Row(Label.WHY, why), "workloads")
     return None
 
@@ -136,7 +136,7 @@ def _keeps_together(term: PodAffinityTerm, target: Target, applied: SimulatedApp
     """
     if term.match_label_keys or term.mismatch_label_keys:  # they may tell the revisions apart
         return False
-    namespace = target.shown.namespace
+    namespace = target.shown_name.namespace
     if term.namespace_selector is not None or set(term.namespaces) - {namespace}:
         return False
     templates = target.template, template_of(target.before or target.item)
@@ -144,7 +144,7 @@ def _keeps_together(term: PodAffinityTerm, target: Target, applied: SimulatedApp
         return False
     # A pod may also follow the selected pods of another workload, wherever those are. So every
     # selected workload must have the same term.
-    neighbors = (other for other in applied.targets if other.shown.namespace == namespace)
+    neighbors = (other for other in applied.targets if other.shown_name.namespace == namespace)
     return all(
         term in _same_node_terms(other.template.spec)
         for other in neighbors
@@ -160,7 +160,7 @@ def _other_user(applied: SimulatedApply, target: Target, claim_name: str) -> Tar
     """
     users: list[Target] = []
     for other in applied.targets:
-        if not other.rollable or other.shown.namespace != target.shown.namespace:
+        if not other.rollable or other.shown_name.namespace != target.shown_name.namespace:
             continue
         if claim_name in named_claims(other.template.spec) and applied.pods(other):
             users.append(other)
@@ -181,11 +181,11 @@ def _is_never_attached(claim: PersistentVolumeClaim, written: Snapshot) -> bool:
     Kubernetes enforces ReadWriteOnce when it attaches a volume. A volume such as an NFS share is
     only mounted, so several nodes can use it anyway.
     """
-    from kschedx.diagnosis.explain.diagnoses.storage.matching import differences
+    from kschedx.diagnosis.explain.diagnoses.storage.matching import volume_differences
 
     volumes = written.all(PersistentVolume).values()
     if claim.spec.volume_name:
         matching = [volume for volume in volumes if volume.name == claim.spec.volume_name]
     else:
-        matching = [volume for volume in volumes if not any(differences(claim, volume))]
+        matching = [volume for volume in volumes if not any(volume_differences(claim, volume))]
     return bool(matching) and not any(is_for_one_node(volume, written) for volume in matching)

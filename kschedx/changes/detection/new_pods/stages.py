@@ -14,7 +14,7 @@ from kschedx.changes.deploy.manifests.phases import phase_of_stage
 from kschedx.changes.deploy.operated.resource_change import PlannedStage, ResourceChange
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.new_pods.phases import issues_of_phase
-from kschedx.changes.verdicts.risk import Doubt, Issue, RiskTopic, origin_of, restated
+from kschedx.changes.verdicts.risk import Doubt, Issue, RiskTopic, origin_of, with_origin_fields
 from kschedx.diagnosis.rows.row import Label, Row
 
 _STOPPING_TOPICS: Final = {
@@ -33,7 +33,7 @@ findings recognizes it.
 
 def stage_issues(analysis: NewPodAnalysis) -> Iterator[Issue]:
     """Yield the risks and doubts of the stages of all runs in the manifests."""
-    for change in analysis.applied.plan.resources:
+    for change in analysis.applied.plan.resource_changes:
         # One template may be called with several placements. Keep one issue of each kind for it.
         unique: dict[tuple[RiskTopic, str], Issue] = {}
         for stage in change.stages:
@@ -88,6 +88,6 @@ def _simulate_pods(analysis: NewPodAnalysis, change: ResourceChange) -> list[Iss
     phase = phase_of_stage(change, applied.plan, applied.rolled_out.after)
     # The issues blame fields of a pod. The user needs the matching fields of the custom resource.
     return [
-        restated(issue, suspects=change.translate(origin_of(issue).suspects, ()))
+        with_origin_fields(issue, suspects=change.translate(origin_of(issue).suspects, ()))
         for issue in issues_of_phase(phase, analysis)
     ]

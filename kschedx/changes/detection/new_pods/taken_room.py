@@ -25,11 +25,11 @@ from kschedx.model.cluster.references import ObjectName
 from kschedx.replay.simulate.rollout import Rollout
 
 
-def taken_room(analysis: NewPodAnalysis) -> Iterator[Risk]:
+def taken_room_risks(analysis: NewPodAnalysis) -> Iterator[Risk]:
     """Yield a risk for each written workload whose pods stop the rollout of another workload."""
     applied = analysis.applied
     stuck_rollouts = [
-        (rollout.target.shown, rollout.result)
+        (rollout.target.shown_name, rollout.result)
         for rollout in analysis.rollouts
         if rollout.result.outcome.finding
     ]
@@ -50,9 +50,9 @@ def _workloads_taking_room(
     """
     by_workload: dict[ObjectName, list[Competitor]] = {}
     for competitor in result.worst.thieves:
-        target = applied.by_pod.get(competitor.pod)
-        if target is not None and target.shown != rolling:
-            by_workload.setdefault(target.shown, []).append(competitor)
+        target = applied.targets_by_pod.get(competitor.pod)
+        if target is not None and target.shown_name != rolling:
+            by_workload.setdefault(target.shown_name, []).append(competitor)
     verb = "would" if result.outcome is RolloutOutcome.DEADLOCK else "may"
     for name, competitors in by_workload.items():
         nodes = join_few_names(sorted({pod.node for pod in competitors}))
@@ -76,7 +76,7 @@ def _stopped_running_rollouts(
 
     In each of them, a new Pending pod takes the capacity that the rollout frees.
     """
-    if all(applied.world.store.pods[key].node for key in applied.by_pod):
+    if all(applied.world.store.pods[key].node for key in applied.targets_by_pod):
         return  # no pod of the manifests waits for room
     in_manifests = {target.owner for target in applied.targets}
     for item in rollables(applied.with_non_workloads):
@@ -86,7 +86,7 @@ def _stopped_running_rollouts(
         result = RolloutResult.assess_alone(rollout, find_issues)
         if not result.outcome.finding:
             continue
-        if not any(competitor.pod in applied.by_pod for competitor in result.worst.thieves):
+        if not any(competitor.pod in applied.targets_by_pod for competitor in result.worst.thieves):
             continue
         without_manifests = replace(rollout, snapshot=applied.before)
         if not RolloutResult.assess_alone(without_manifests, find_issues).outcome.finding:

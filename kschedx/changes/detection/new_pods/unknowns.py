@@ -13,16 +13,16 @@ from typing import TYPE_CHECKING, Final
 
 from kschedx.base.record import replace
 from kschedx.base.words import inflect, join_names
-from kschedx.changes.deploy.accounting import WriteAccount, deletion_doubts, short_name
-from kschedx.changes.deploy.kind_roles import KindRole, may_admit_pods
+from kschedx.changes.deploy.accounting import FieldTreatments, deletion_doubts, without_api_group
+from kschedx.changes.deploy.kind_roles import KindRole, may_intercept_pod_requests
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.target import CHANGED, Target
 from kschedx.changes.detection import suspects
-from kschedx.changes.detection.new_pods.additions import under_new_policies
+from kschedx.changes.detection.new_pods.additions import workloads_under_new_policies
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.new_pods.pending import NewPods
-from kschedx.changes.verdicts.origin import OF_INPUT, RiskOrigin
+from kschedx.changes.verdicts.origin import ABOUT_MISSING_INPUT, RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass, RuntimeClass
 from kschedx.model.cluster.missing_facts import missing_fact
@@ -37,14 +37,14 @@ from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.replay.apiserver.write import Write
 
 if TYPE_CHECKING:
-    from kschedx.changes.detection.new_pods.volcano_jobs import JobOutcome
+    from kschedx.changes.detection.new_pods.volcano_jobs import VolcanoJobOutcome
 
 
-OF_RESOURCE: Final = "custom resource"
+ABOUT_CUSTOM_RESOURCE: Final = "custom resource"
 """The value of `RiskOrigin.about` for a custom resource whose pods are not checked."""
 _CODE_BY_ABOUT: Final = {
-    OF_INPUT: DoubtCode.NOT_READ,
-    OF_RESOURCE: DoubtCode.CUSTOM_RESOURCE,
+    ABOUT_MISSING_INPUT: DoubtCode.NOT_READ,
+    ABOUT_CUSTOM_RESOURCE: DoubtCode.CUSTOM_RESOURCE,
     "mutating policy": DoubtCode.POLICY,
     "unknown fields": DoubtCode.FIELD,
 }
@@ -58,17 +58,19 @@ def doubts_about_pods(analysis: NewPodAnalysis) -> Iterator[Doubt]:
     """Return a doubt for each reason why a workload's new pods are not checked, or only partly."""
     applied = analysis.applied
     plan = analysis.applied.plan
-    origins = [not_checked(name, why, OF_INPUT) for name, why in _missing_facts(analysis)]
-    for name in plan.without_namespace:
+    origins = [
+        not_checked_origin(name, why, ABOUT_MISSING_INPUT) for name, why in _missing_facts(analysis)
+    ]
+    for name in plan.names_lacking_namespace:
         why = f"the cluster has no namespace {name.namespace}, and its deploy tool creates none"
-        origins.append(not_checked(name, why, "namespace"))
-    for change in plan.resources:  # the custom resources of operators
-        if change.unchecked and change.shown not in analysis.placed_by_kueue:
-            origin = not_checked(change.shown, change.unchecked, OF_RESOURCE)
+        origins.append(not_checked_origin(name, why, "namespace"))
+    for change in plan.resource_changes:  # the custom resources of operators
+        if change.why_unchecked and change.shown not in analysis.decided_by_kueue:
+            origin = not_checked_origin(change.shown, change.why_unchecked, ABOUT_CUSTOM_RESOURCE)
             origins.append(replace(origin, headline=change.unchecked_headline))
     for name, why in plan.unknown_fields:
         origins.append(_partly_checked(name, why, "unknown fields"))
-    for name, why in under_new_policies(applied):
+    for name, why in workloads_under_new_policies(applied):
         origins.append(_partly_checked(name, why, "mutating policy"))
     origins += _undecided_new_pods(analysis.new_pods)
     origins += _unmodelled_workloads(analysis.new_pods.applied)
@@ -79,7 +81,9 @@ def doubts_about_pods(analysis: NewPodAnalysis) -> Iterator[Doubt]:
 
 
 def _partly_checked(name: ObjectName, message: str, about: str) -> RiskOrigin:
-    return replace(not_checked(name, message, about), headline=f"{name} is only partly checked")
+    return replace(
+        not_checked_origin(name, message, about), headline=f"{name} is only partly checked"
+    )
 
 
 def _as_doubt(origin: RiskOrigin) -> Doubt:
@@ -94,7 +98,7 @@ def doubts_about_writes(plan: ApplyPlan) -> Iterator[Doubt]:
         if not (_is_scaled_object(deletion) or _is_binding_without_pods(deletion, plan)):
             doubts += deletion_doubts(deletion, cluster)
     for write in plan.sync.writes.values():
-        account = WriteAccount(write, cluster)
+        account = FieldTreatments(write, cluster)
         may_change_pods = account.role is KindRole.MAY_CHANGE_PODS
         if write.problems:
             continue  # it is reported as refused, or as possibly refused
@@ -102,7 +106,7 @@ def doubts_about_writes(plan: ApplyPlan) -> Iterator[Doubt]:
             continue
         doubts += account.doubts()
     for doubt in doubts:
-        origin = RiskOrigin(short_name(doubt.objects[0]), doubt.message, about="effect")
+        origin = RiskOrigin(without_api_group(doubt.objects[0]), doubt.message, about="effect")
         yield replace(doubt, is_about_outcome=False).with_origin(origin)
 
 
@@ -120,7 +124,7 @@ def _is_binding_without_pods(write: Write, plan: ApplyPlan) -> bool:
     documents = {**(plan.base.documents if plan.base else {}), **plan.manifests.documents}
     policies = [documents.get((policy_kind, "", name)) for name in policy_names]
     return bool(policies) and all(
-        policy and not may_admit_pods(policy.value) for policy in policies
+        policy and not may_intercept_pod_requests(policy.value) for policy in policies
     )
 
 
@@ -138,21 +142,21 @@ def undefined_config_maps(applied: SimulatedApply) -> Iterator[Doubt]:
     in_base = {ObjectName.of(item): item for item in base.items} if base else {}
     for target in applied.targets:
         # The Job of a CronJob is always new, so look for the CronJob in the earlier manifests.
-        before = target.before or in_base.get(target.shown)
+        before = target.before or in_base.get(target.shown_name)
         old_requirements = (before and requirements_of(before, cluster)) or ()
         # What the workload has needed before is assumed to exist.
         known = {old.name for old in old_requirements if old.kind == "ConfigMap"}
         known.add(_ROOT_CA_CONFIG_MAP)
         for required in requirements_of(target.item, cluster) or ():
-            key = required.kind, target.shown.namespace, required.name
+            key = required.kind, target.shown_name.namespace, required.name
             if required.kind == "ConfigMap" and required.name not in known and key not in written:
                 known.add(required.name)  # report it once, even if several keys are needed
                 origin = RiskOrigin(
-                    target.shown,
-                    f"a new pod of {target.shown} needs {required.whole}",
+                    target.shown_name,
+                    f"a new pod of {target.shown_name} needs {required.without_key}",
                     "these manifests do not define it",
-                    suspects=suspects.of_obstacle(StartObstacle("", requirement=required)),
-                    about=str(required.whole),
+                    suspects=suspects.fields_for_obstacle(StartObstacle("", requirement=required)),
+                    about=str(required.without_key),
                 )
                 yield Doubt.of(origin, DoubtCode.REFERENCE, is_about_outcome=False)
 
@@ -173,20 +177,20 @@ def _is_handled(write: Write) -> bool:
 def _undecided_new_pods(new_pods: NewPods) -> Iterator[RiskOrigin]:
     """Report workloads whose new pods may or may not get a node, or start on it."""
     for pending in new_pods.pending:
-        name = pending.target.shown
+        name = pending.target.shown_name
         if reason := pending.unknown_reason:
-            yield not_checked(name, reason, "placing")
+            yield not_checked_origin(name, reason, "placing")
         elif reason := pending.held_reason:
             headline = f"{name} is not checked"
-            fields = pending.first.suspects
+            fields = pending.first_pod.suspects
             yield RiskOrigin(name, headline, reason, suspects=fields, about="held")
-    for target, why in new_pods.doubted:
-        yield not_checked(target.shown, why, "starting")
+    for target, why in new_pods.doubted_starts:
+        yield not_checked_origin(target.shown_name, why, "starting")
     for workload in new_pods.partly_simulated:
         if workload.wanted <= workload.capacity:  # with more, it is certain that they do not fit
             message = f"only {workload.simulated} of its {workload.wanted} pods were simulated"
-            name = workload.target.shown
-            fields = suspects.replicas(workload.wanted)
+            name = workload.target.shown_name
+            fields = suspects.replica_fields(workload.wanted)
             headline = f"{name} is only partly checked"
             yield RiskOrigin(name, headline, message, suspects=fields, about="placing")
     for blocked in new_pods.blocked_volumes:
@@ -198,37 +202,37 @@ def _unmodelled_workloads(applied: SimulatedApply) -> Iterator[RiskOrigin]:
     """Report workloads that kschedx cannot simulate reliably."""
     for target in applied.targets:
         if reason := target.why_not_simulated:
-            yield not_checked(target.shown, reason, "controller")
+            yield not_checked_origin(target.shown_name, reason, "controller")
         # The cluster has recorded a refusal of the workload's pods, which may or may not last.
-        if target.change != CHANGED and (refusal := applied.scenario.doubts.get(target.shown)):
-            yield not_checked(target.shown, refusal.doubt, "refusal")
+        if target.change != CHANGED and (refusal := applied.scenario.doubts.get(target.shown_name)):
+            yield not_checked_origin(target.shown_name, refusal.doubt, "refusal")
         pod = applied.world.admission.next_pod_of(target.item)
         scheduler = applied.control_plane.scheduler_for(pod)
         if plugins := scheduler.not_modelled(applied.world.cluster.view(pod)):
             verb = inflect(len(plugins), "affects", "affect")
             message = f"{join_names(plugins)} {verb} placement but cannot be replayed"
-            yield not_checked(target.shown, message, "not-modelled")
+            yield not_checked_origin(target.shown_name, message, "not-modelled")
         for kind, name in _unread_classes(applied, target):
             message = f"no {kind} objects were read, so {name} is unknown"
-            origin = not_checked(target.shown, message, f"{kind} {name}")
+            origin = not_checked_origin(target.shown_name, message, f"{kind} {name}")
             yield replace(origin, suspects=(suspects.in_pod(_CLASS_FIELDS[kind]),))
     if not applied.world.settled:
         for target in applied.new_or_scaled:
             message = "the simulation of its pods never settles"
-            yield not_checked(target.shown, message, "endless")
+            yield not_checked_origin(target.shown_name, message, "endless")
 
 
-def _undecided_volcano_jobs(jobs: Sequence[JobOutcome]) -> Iterator[RiskOrigin]:
+def _undecided_volcano_jobs(jobs: Sequence[VolcanoJobOutcome]) -> Iterator[RiskOrigin]:
     for job in jobs:
         if job.group is None:
-            yield not_checked(job.name, job.unknown_reason, "placing")
+            yield not_checked_origin(job.name, job.unknown_reason, "placing")
         elif job.group.may_refuse and not job.group.state.finding:
             plugins = join_names(job.group.may_refuse)
             message = f"{plugins} may keep it waiting and cannot be replayed"
-            yield not_checked(job.name, message, "not-modelled")
+            yield not_checked_origin(job.name, message, "not-modelled")
 
 
-def not_checked(name: ObjectName, message: str, about: str) -> RiskOrigin:
+def not_checked_origin(name: ObjectName, message: str, about: str) -> RiskOrigin:
     """Return the report that the object `name` is not checked, for the reason in `message`.
 
     Objects with the same message are reported together.
@@ -242,19 +246,19 @@ def _missing_facts(analysis: NewPodAnalysis) -> Iterator[tuple[ObjectName, str]]
     Each comes with a clause that says what the input lacks.
     """
     applied = analysis.applied
-    stuck = {pending.target.shown for pending in analysis.new_pods.pending}
+    stuck = {pending.target.shown_name for pending in analysis.new_pods.pending}
     stuck.update(
-        rollout.target.shown for rollout in analysis.rollouts if rollout.result.outcome.finding
+        rollout.target.shown_name for rollout in analysis.rollouts if rollout.result.outcome.finding
     )
     admission = Admission(applied.with_non_workloads, applied.control_plane.server)
     for target in (*applied.new_or_scaled, *applied.changed):
-        if target.shown in stuck or not applied.pods(target):
+        if target.shown_name in stuck or not applied.pods(target):
             continue
         if any(_unread_classes(applied, target)):
             continue  # `_unmodelled_workloads` reports those
         pod = next_pod_of(target.item, admission)
         if fact := missing_fact(pod, target.item, applied.with_non_workloads):
-            yield target.shown, fact.clause
+            yield target.shown_name, fact.clause
 
 
 def _unread_classes(applied: SimulatedApply, target: Target) -> Iterator[tuple[str, str]]:

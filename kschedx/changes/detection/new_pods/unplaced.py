@@ -18,8 +18,8 @@ from kschedx.changes.detection import suspects
 from kschedx.changes.detection.facts import WrongNodeName
 from kschedx.changes.detection.failed_starts import start_topic
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
-from kschedx.changes.detection.new_pods.pending import NewPods, wanted_pods
-from kschedx.changes.detection.pod_counts import pods_would_not
+from kschedx.changes.detection.new_pods.pending import NewPods, count_wanted_pods
+from kschedx.changes.detection.pod_counts import format_pods_would_not
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Obstacle, RiskTopic
 from kschedx.diagnosis.rows.row import Label, Row
@@ -27,7 +27,7 @@ from kschedx.model.cluster.needs import NeedKind
 from kschedx.replay.simulate import kubelet
 
 if TYPE_CHECKING:
-    from kschedx.changes.detection.new_pods.volcano_jobs import JobOutcome
+    from kschedx.changes.detection.new_pods.volcano_jobs import VolcanoJobOutcome
 
 
 def unplaced_pods(analysis: NewPodAnalysis) -> Iterator[Obstacle]:
@@ -37,18 +37,18 @@ def unplaced_pods(analysis: NewPodAnalysis) -> Iterator[Obstacle]:
     rejected = [
         pending
         for pending in new_pods.pending
-        if pending.rejected and pending.target.shown not in analysis.without_room_anyway
+        if pending.is_rejected and pending.target.shown_name not in analysis.without_room_anyway
     ]
-    rejected_for_volumes = [pending for pending in rejected if pending.first.blocked_by_volumes]
+    rejected_for_volumes = [pending for pending in rejected if pending.first_pod.blocked_by_volumes]
     # For a job in a queue, the replay of Kueue decides, as it knows what the flavor adds to pods.
     rejected_otherwise = (
         pending
         for pending in rejected
-        if not pending.first.blocked_by_volumes
-        and pending.target.shown not in analysis.placed_by_kueue
+        if not pending.first_pod.blocked_by_volumes
+        and pending.target.shown_name not in analysis.decided_by_kueue
     )
 
-    without_node = list(new_pods.without_nodes(rejected_otherwise))
+    without_node = list(new_pods.explain_pending(rejected_otherwise))
     if kueue:
         without_node += kueue.without_nodes()
     without_node += _too_many_pods(new_pods)
@@ -62,7 +62,7 @@ def unplaced_pods(analysis: NewPodAnalysis) -> Iterator[Obstacle]:
     attached_elsewhere = (
         blocked.origin() for blocked in new_pods.blocked_volumes if not blocked.volume.driver
     )
-    for origin in (*new_pods.without_nodes(rejected_for_volumes), *attached_elsewhere):
+    for origin in (*new_pods.explain_pending(rejected_for_volumes), *attached_elsewhere):
         yield RiskTopic.UNUSABLE_CLAIM, origin
 
     if kueue:
@@ -74,13 +74,13 @@ def _too_many_pods(new_pods: NewPods) -> Iterator[RiskOrigin]:
     """Report workloads with more pods than the nodes could hold even if they were empty."""
     for workload in new_pods.partly_simulated:
         if (excess := workload.wanted - workload.capacity) > 0:
-            name = workload.target.shown
+            name = workload.target.shown_name
             wanted = workload.wanted
             yield RiskOrigin(
                 name,
                 f"at least {excess} of the {wanted} pods of {name} would not get a node",
                 f"even empty nodes would hold only {workload.capacity}",
-                suspects=suspects.replicas(wanted),
+                suspects=suspects.replica_fields(wanted),
                 amount=excess,
             )
 
@@ -108,9 +108,9 @@ def _pods_with_node_name(new_pods: NewPods) -> Iterator[RiskOrigin]:
                 if nodes:  # the name may be misspelt, so list the most similar names first
                     rows.append(Row(Label.FOUND, join_names(nearest_first(live.node, nodes))))
             prefix = "" if target.is_bare_pod else "a pod of "
-            headline = f"{prefix}{target.shown} would not start on the node that it names"
+            headline = f"{prefix}{target.shown_name} would not start on the node that it names"
             field = suspects.in_pod("nodeName")
-            origin = RiskOrigin(target.shown, headline, why, tuple(rows), suspects=(field,))
+            origin = RiskOrigin(target.shown_name, headline, why, tuple(rows), suspects=(field,))
             yield replace(origin, facts=WrongNodeName(applied, target, live))
             break  # one pod stands for its workload
 
@@ -126,21 +126,23 @@ def _pods_without_volume(applied: SimulatedApply) -> Iterator[RiskOrigin]:
         )
         if why := next(reasons, ""):
             prefix = "" if target.is_bare_pod else "a pod of "
-            headline = f"{prefix}{target.shown} would stay Pending"
-            yield RiskOrigin(target.shown, headline, why, about="provisioner")
+            headline = f"{prefix}{target.shown_name} would stay Pending"
+            yield RiskOrigin(target.shown_name, headline, why, about="provisioner")
 
 
-def _waiting_volcano_jobs(jobs: Sequence[JobOutcome]) -> Iterator[RiskOrigin]:
+def _waiting_volcano_jobs(jobs: Sequence[VolcanoJobOutcome]) -> Iterator[RiskOrigin]:
     """Report the jobs whose PodGroup Volcano would not start."""
     for job in jobs:
         if (group := job.group) is not None and group.state.finding:
-            member_rows = (Row(Label.NODES, f"{pods}: {why}") for pods, why in group.members())
+            member_rows = (
+                Row(Label.NODES, f"{pods}: {why}") for pods, why in group.members_by_reason()
+            )
             yield RiskOrigin(
                 job.name,
                 f"{job.name} would wait",
                 group.reason,
                 (*group.rows, *map(Row.as_detail, member_rows)),
-                suspects=suspects.of_gang(cause.code for cause in group.causes),
+                suspects=suspects.fields_for_gang(cause.code for cause in group.causes),
                 amount=max(group.min_member, 1),
             )
 
@@ -150,13 +152,13 @@ def unstartable_pods(analysis: NewPodAnalysis) -> Iterator[Obstacle]:
     obstacles_in_templates = analysis.applied.start_obstacles
     for target, obstacles in analysis.new_pods.never_started:
         first = obstacles[0]
-        if first in obstacles_in_templates.get(target.shown, ()):
+        if first in obstacles_in_templates.get(target.shown_name, ()):
             continue  # a fault of the template, such as a missing Secret, is reported separately
-        wanted = wanted_pods(analysis.new_pods.applied, target)
+        wanted = count_wanted_pods(analysis.new_pods.applied, target)
         blocked_pods = len(obstacles)
         origin = RiskOrigin(
-            target.shown,
-            pods_would_not(blocked_pods, wanted, target.shown, "start"),
+            target.shown_name,
+            format_pods_would_not(blocked_pods, wanted, target.shown_name, "start"),
             first.clause,
             about="obstacle",
             amount=blocked_pods,

@@ -20,7 +20,7 @@ from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.engine.scheduler import Ability
 
 
-class JobOutcome(Record):
+class VolcanoJobOutcome(Record):
     """Volcano's decision about one new job."""
 
     name: ObjectName
@@ -30,7 +30,9 @@ class JobOutcome(Record):
     """Why the decision is unknown; empty if `group` has one."""
 
 
-def schedule_new_jobs(jobs: Sequence[VolcanoJob], applied: SimulatedApply) -> list[JobOutcome]:
+def schedule_new_jobs(
+    jobs: Sequence[VolcanoJob], applied: SimulatedApply
+) -> list[VolcanoJobOutcome]:
     """Simulate one Volcano scheduling cycle for all new jobs, and return each job's outcome."""
     cluster = applied.world.cluster
     server = applied.control_plane.server
@@ -48,10 +50,12 @@ def schedule_new_jobs(jobs: Sequence[VolcanoJob], applied: SimulatedApply) -> li
     elif unread := unread_kinds(cluster.snapshot):
         reason = f"no {join_names(unread)} objects were read"
     if reason:
-        return [JobOutcome(ObjectName.of(job), None, reason) for job in jobs]
+        return [VolcanoJobOutcome(ObjectName.of(job), None, reason) for job in jobs]
     cluster = cluster.with_objects(objects)
     batch = scheduler.batch(cluster)
     return [
-        JobOutcome(ObjectName.of(job), explain_group(batch.groups[key_of(job)], batch, cluster))
+        VolcanoJobOutcome(
+            ObjectName.of(job), explain_group(batch.groups[key_of(job)], batch, cluster)
+        )
         for job in jobs
     ]

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
-from kschedx.changes.deploy.target import WITH_PODS
+from kschedx.changes.deploy.target import KINDS_WITH_PODS
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.facts import ClaimBeforePods, NeedsLaterWave
 from kschedx.changes.verdicts.origin import RiskOrigin
@@ -25,7 +25,7 @@ from kschedx.model.cluster.ownership import replicas_of, template_of
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS, requirements_of
-from kschedx.model.snapshot.admission.unread_fields import ACCOUNT
+from kschedx.model.snapshot.admission.unread_fields import ACCOUNT_ANNOTATION
 from kschedx.model.snapshot.files.hooks import SYNC_WAVE
 from kschedx.model.snapshot.files.manifests import Manifests
 from kschedx.model.snapshot.kinds import BY_NAME
@@ -43,7 +43,11 @@ def wave_obstacles(plan: ApplyPlan) -> Iterator[Obstacle]:
     if not any(SYNC_WAVE in document.item.metadata.annotations for document in documents):
         return
     for item in manifests.items:
-        if isinstance(item, WITH_PODS) and manifests.hook_rules.runs(item) and replicas_of(item):
+        if (
+            isinstance(item, KINDS_WITH_PODS)
+            and manifests.hook_rules.is_deployed(item)
+            and replicas_of(item)
+        ):
             workload = ObjectName.of(item)
             for kind, name in _needed_objects(manifests, item):
                 needed = _find_in_later_wave(manifests, workload, kind, name)
@@ -62,7 +66,7 @@ def _needed_objects(manifests: Manifests, item: Object) -> Iterator[tuple[str, s
     spec = template_of(item).spec
     yield from ((_CLAIM_KIND, name) for name in named_claims(spec))
     # kschedx keeps the serviceAccountName of a manifest's template in an annotation of its own.
-    if (account := item.metadata.annotations.get(ACCOUNT, "default")) != "default":
+    if (account := item.metadata.annotations.get(ACCOUNT_ANNOTATION, "default")) != "default":
         yield "ServiceAccount", account
     yield "PriorityClass", spec.priority_class_name
     yield "RuntimeClass", spec.runtime_class_name or ""
@@ -114,7 +118,7 @@ def _check_claim(plan: ApplyPlan, claim: PersistentVolumeClaim) -> Iterator[Obst
     """Yield an obstacle if a new claim waits for its first pod, which a later wave creates."""
     manifests = plan.manifests
     name = ObjectName.of(claim)
-    cluster = plan.with_policies
+    cluster = plan.cluster_with_policies
     admitted = Admission(cluster, plan.sync.release).claim(claim)  # this sets the default class
     storage_class = cluster.get(StorageClass, storage_class_name(admitted))
     if storage_class is None or storage_class.volume_binding_mode != WAIT_FOR_FIRST_CONSUMER:
@@ -124,7 +128,7 @@ def _check_claim(plan: ApplyPlan, claim: PersistentVolumeClaim) -> Iterator[Obst
 
     consumer_waves: list[int] = []
     for item in manifests.items:
-        if not isinstance(item, WITH_PODS) or item.namespace != claim.namespace:
+        if not isinstance(item, KINDS_WITH_PODS) or item.namespace != claim.namespace:
             continue
         if (_CLAIM_KIND, claim.name) not in _needed_objects(manifests, item):
             continue
@@ -166,7 +170,7 @@ def _early_workload_obstacle(
         f"{_wave_number(manifests, needed)}",
         (_WAVE_ORDER_ROW,),
         facts=NeedsLaterWave(needed, wave_of_pods),
-        suspects=tuple(suspects.claim_name(needed.name)) if is_claim else (),
+        suspects=tuple(suspects.claim_name_fields(needed.name)) if is_claim else (),
         about="sync wave",
     )
     return topic, origin

@@ -30,7 +30,7 @@ class ClaimExpansionPlan(NamedTuple):
 _NEVER_SHRINKS: Final = Row(Label.HARM, "an expanded volume cannot shrink again")
 
 
-def expansion_of(old: Rollable, new: Rollable, cluster: Snapshot) -> ClaimExpansionPlan:
+def plan_claim_expansion(old: Rollable, new: Rollable, cluster: Snapshot) -> ClaimExpansionPlan:
     """Return how to grow the claims of the workload `old` to the sizes in its version `new`.
 
     The plan has commands only if every claim that is too small is known to be expandable. It is

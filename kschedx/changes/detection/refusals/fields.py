@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 from kschedx.base.words import join_names
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
-from kschedx.changes.deploy.target import WITH_PODS, Target
+from kschedx.changes.deploy.target import KINDS_WITH_PODS, Target
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.facts import ApplyConflict
 from kschedx.changes.verdicts.origin import RiskOrigin
@@ -28,19 +28,19 @@ def refused_fields(
     """
     if certain:
         for target in plan.targets:  # the workloads and bare pods of the manifests
-            yield from ((target.shown, invalid) for invalid in target.refused)
-        for resource in plan.resources:  # the custom resources of operators
+            yield from ((target.shown_name, invalid) for invalid in target.refused)
+        for resource in plan.resource_changes:  # the custom resources of operators
             if resource.refused:
                 yield resource.shown, resource.refused
-    for name, invalid in problems_in(plan, ValidationFault.COMBINATION):
+    for name, invalid in problems_with_fault(plan, ValidationFault.COMBINATION):
         # Kinds with pods are judged as targets. A hook's earlier object is normally deleted first.
         is_hook = plan.manifests.hook_rules.events(plan.manifests.documents[name.parts].item)
-        has_pods = name.kind in BY_NAME and BY_NAME[name.kind].type_if_loaded in WITH_PODS
+        has_pods = name.kind in BY_NAME and BY_NAME[name.kind].type_if_loaded in KINDS_WITH_PODS
         if invalid.is_certain == certain and not (is_hook or has_pods):
             yield name, invalid
 
 
-def problems_in(
+def problems_with_fault(
     plan: ApplyPlan, fault: ValidationFault
 ) -> Iterator[tuple[ObjectName, InvalidField]]:
     """Yield the problems of all writes with this kind of fault, each with its object's name."""
@@ -51,18 +51,18 @@ def problems_in(
 def invalid_fields(plan: ApplyPlan) -> Iterator[tuple[ObjectName, InvalidField]]:
     """Yield the fields that are refused whatever the cluster has, such as for their format."""
     for fault in (ValidationFault.VALUE, ValidationFault.UNKNOWN_FIELD):
-        yield from problems_in(plan, fault)
+        yield from problems_with_fault(plan, fault)
 
 
-def unserved(plan: ApplyPlan) -> Iterator[tuple[ObjectName, InvalidField]]:
+def unserved_manifests(plan: ApplyPlan) -> Iterator[tuple[ObjectName, InvalidField]]:
     """Yield the manifests whose kind or apiVersion the API server does not serve."""
-    for name, problem in problems_in(plan, ValidationFault.NOT_SERVED):
+    for name, problem in problems_with_fault(plan, ValidationFault.NOT_SERVED):
         # Without a correction, the kind resembles no known one. The file may be for another tool.
         if problem.remedy:
             yield name, problem
 
 
-def conflict_of(target: Target) -> RiskOrigin:
+def apply_conflict_origin(target: Target) -> RiskOrigin:
     """Return the report that a server-side apply of the workload fails with a conflict.
 
     That happens if the manifest changes a field that another field manager has set.
@@ -74,9 +74,9 @@ def conflict_of(target: Target) -> RiskOrigin:
     if scaling and target.overwrites == ("replicas",):
         label = f"{scaling.limits.scaler} has set {names} since"
     return RiskOrigin(
-        target.shown,
-        f"{target.conflicts} would fail with a conflict in {target.shown}",
+        target.shown_name,
+        f"{target.conflicts} would fail with a conflict in {target.shown_name}",
         label,
         facts=ApplyConflict(target),
-        suspects=suspects.at(*fields),
+        suspects=suspects.fields_at(*fields),
     )

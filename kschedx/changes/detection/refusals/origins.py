@@ -11,12 +11,12 @@ from typing import Final
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.detection import suspects
-from kschedx.changes.detection.facts import RefusedChange, UnknownRelease, UnservedKind
+from kschedx.changes.detection.facts import RefusedChange, UnknownKubernetesVersion, UnservedKind
 from kschedx.changes.detection.refusals.fields import (
-    conflict_of,
+    apply_conflict_origin,
     invalid_fields,
     refused_fields,
-    unserved,
+    unserved_manifests,
 )
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Obstacle, RiskTopic
@@ -47,12 +47,12 @@ def refusals_in(plan: ApplyPlan) -> Iterator[Obstacle]:
                 RiskTopic.DROPPED_FIELD,
                 replace(_refusal_origin(name, dropped), headline=headline),
             )
-    for name, refused in unserved(plan):
+    for name, refused in unserved_manifests(plan):
         if not _may_be_served(name, plan):
             yield RiskTopic.NOT_SERVED, _not_served_origin(name, refused, plan)
     conflicting = (target for target in plan.targets if target.conflicts)
     for target in conflicting:
-        yield RiskTopic.CONFLICT, conflict_of(target)
+        yield RiskTopic.CONFLICT, apply_conflict_origin(target)
 
 
 def possible_refusals(plan: ApplyPlan) -> Iterator[Doubt]:
@@ -60,12 +60,12 @@ def possible_refusals(plan: ApplyPlan) -> Iterator[Doubt]:
     for name, refused in refused_fields(plan, certain=False):
         origin = replace(_refusal_origin(name, refused, "may"), cause=(refused.message,))
         yield Doubt.of(origin, DoubtCode.MAY_BE_REFUSED)
-    for name, refused in unserved(plan):
+    for name, refused in unserved_manifests(plan):
         if _may_be_served(name, plan):
             origin = replace(
                 _not_served_origin(name, refused, plan),
                 headline=f"the API server may refuse {name}",
-                facts=UnknownRelease(),
+                facts=UnknownKubernetesVersion(),
                 about="apiVersion",
             )
             yield Doubt.of(origin, DoubtCode.MAY_BE_REFUSED)
@@ -80,7 +80,7 @@ def _may_be_served(name: ObjectName, plan: ApplyPlan) -> bool:
 def _refusal_origin(name: ObjectName, invalid: InvalidField, verb: str = "would") -> RiskOrigin:
     """Return the report that the API server "would" or "may" refuse an object for one field."""
     headline = f"the API server {verb} refuse {name}"
-    fields = suspects.of_invalid(invalid)
+    fields = suspects.fields_for_invalid(invalid)
     return RiskOrigin(name, headline, invalid.message, suspects=fields, about=invalid.field)
 
 
@@ -91,6 +91,6 @@ def _not_served_origin(name: ObjectName, refused: InvalidField, plan: ApplyPlan)
     (correction,) = refused.remedy.values
     field, _ = correction
     origin = replace(
-        _refusal_origin(name, refused), suspects=suspects.at(field), cause=(refused.why,)
+        _refusal_origin(name, refused), suspects=suspects.fields_at(field), cause=(refused.why,)
     )
     return replace(origin, facts=UnservedKind(refused, manifest))

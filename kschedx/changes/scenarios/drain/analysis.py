@@ -11,8 +11,8 @@ from typing import Final, Self
 from kschedx.base.record import Record, cached_property
 from kschedx.base.words import inflect
 from kschedx.changes.scenarios.drain.blocked_pods import blocked_summary
-from kschedx.changes.scenarios.drain.damage import end_state_beyond_blockers, long_grace_period
-from kschedx.changes.scenarios.drain.description import describe
+from kschedx.changes.scenarios.drain.damage import end_state_beyond_blockers, long_grace_period_rows
+from kschedx.changes.scenarios.drain.description import describe_drain
 from kschedx.changes.scenarios.drain.kubectl import UnevictedPod
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.changes.scenarios.drain.report import DrainOutcome, DrainRun, DrainSummary
@@ -29,7 +29,7 @@ from kschedx.changes.scenarios.summary import assumption_row
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.clock import format_rounded
-from kschedx.model.cluster.mutations.addition import assumptions_on
+from kschedx.model.cluster.mutations.addition import describe_additions
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.pools import Pool, pools_of
 from kschedx.model.cluster.references import ObjectName
@@ -43,7 +43,7 @@ _FEW_NODES: Final = 2
 class DrainAnalysis(Record, dict=True):
     """The analysis of a drain, or of all drains of a script."""
 
-    seen: DecidingRuns
+    compared_runs: DecidingRuns
     """The worst run and, if that fails while another succeeds, the best one."""
 
     @classmethod
@@ -57,28 +57,30 @@ class DrainAnalysis(Record, dict=True):
 
     @property
     def worst(self) -> SimulatedMaintenance:
-        return self.seen.worst
+        return self.compared_runs.worst
 
     @property
     def best(self) -> SimulatedMaintenance:
         """A run that succeeds although the worst one fails, or else the worst run itself."""
-        return self.seen.best or self.worst
+        return self.compared_runs.best or self.worst
 
     @cached_property
     def run(self) -> DrainRun:
         """The report of the worst run."""
-        return describe(self.worst)
+        return describe_drain(self.worst)
 
     @cached_property
     def outcome(self) -> DrainOutcome:
         """The outcome over all runs."""
-        if self.seen.best is not None:
+        if self.compared_runs.best is not None:
             return DrainOutcome.AT_RISK if self.worst.world.settled else DrainOutcome.NOT_CHECKED
         if self.run.outcome is not DrainOutcome.COMPLETES:
             return self.run.outcome
         # The drain completes in the simulation. But a loss may rest only on the assumption that new
         # pods stay not Ready, and a webhook that is not simulated may refuse an eviction.
-        if self.worst.needing_recovery(self.run.losing) or eviction_webhooks(self.worst.world):
+        if self.worst.workloads_needing_recovery(
+            self.run.workloads_losing_pods
+        ) or eviction_webhooks(self.worst.world):
             return DrainOutcome.NOT_CHECKED
         return DrainOutcome.COMPLETES
 
@@ -133,13 +135,13 @@ class DrainAnalysis(Record, dict=True):
 
     def summary(self, effects: tuple[Effect, ...]) -> DrainSummary:
         """Return the explanation of the drain for the user, with its doubts."""
-        return self.summarizer(effects).summary().with_rows(*_unsure_rows(self.seen))
+        return self.summarizer(effects).summary().with_rows(*_unsure_rows(self.compared_runs))
 
     @property
     def prediction(self) -> str:
         """The clause for a drain without a risk: that it completes, and how long it takes."""
         # Give no duration if it is mostly a grace period, which the pod may not use up.
-        if not self.run.seconds or any(long_grace_period(self.worst, self.run)):
+        if not self.run.seconds or any(long_grace_period_rows(self.worst, self.run)):
             return f"{self.subject} would complete"
         return f"{self.subject} would complete in about {format_rounded(self.run.seconds)}"
 
@@ -148,10 +150,12 @@ def _unsure_rows(runs: DecidingRuns) -> Iterator[Row]:
     """Yield the doubts that follow from comparing runs, and one assumption about new pods."""
     for clause in runs.depends_on:
         yield Row(Label.UNSURE, clause)
-    if runs.earlier is not None and runs.earlier.blocked:
-        yield Row(Label.UNSURE, f"it may also get stuck{blocked_summary(runs.earlier).ending}")
+    if runs.stuck_earlier is not None and runs.stuck_earlier.blocked:
+        yield Row(
+            Label.UNSURE, f"it may also get stuck{blocked_summary(runs.stuck_earlier).cause_suffix}"
+        )
     # For example, a webhook is assumed to add a sidecar to the new pods.
-    assumption = next(assumptions_on(created_pods(runs.worst), assumed=True), None)
+    assumption = next(describe_additions(created_pods(runs.worst), assumed=True), None)
     if assumption is not None:
         yield assumption_row(assumption)
 

@@ -28,7 +28,7 @@ _REFUSED_PODS: Final = {
 _TOO_SHORT: Final = "the timeout is too short"
 
 
-def staying_pods(simulated: SimulatedMaintenance) -> str:
+def name_staying_pods(simulated: SimulatedMaintenance) -> str:
     """Name the first pod that blocks the drain, and all that block it for the same reason."""
     first = simulated.blocked[0]
     pods = (
@@ -60,7 +60,7 @@ def blocked_summary(simulated: SimulatedMaintenance, *, certain: bool = False) -
     # More time would not help a pod with several budgets, which can never be evicted.
     if stuck_node.out_of_time and first.why is not BlockReason.SEVERAL_BUDGETS:
         text = (
-            f"PodDisruptionBudget {first.budgets[0]} still keeps {staying_pods(simulated)} "
+            f"PodDisruptionBudget {first.budgets[0]} still keeps {name_staying_pods(simulated)} "
             "when it expires"
         )
         return DrainSummary(_TOO_SHORT, (Row(Label.WHY, text),))
@@ -121,7 +121,7 @@ def _terminating_pod_summary(
     why = Row(Label.WHY, f"it {why_not_removed(world, live)}")
     if live.stuck or live.node in world.initial.dead_nodes:
         return DrainSummary(f"{name} is never removed", (why,))
-    if live.pod.holding_finalizers:
+    if live.pod.blocking_finalizers:
         doubt = Row(Label.UNSURE, "the controller that should remove it is not simulated")
         return DrainSummary(f"if {name} keeps its finalizer", (why, doubt), is_conditional=True)
 

@@ -14,11 +14,11 @@ from kschedx.changes.scenarios.drain.kubectl import BlockReason, UnevictedPod
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.changes.scenarios.drain.operators.reaction import OperatorHold
 from kschedx.changes.scenarios.drain.report import DrainSummary
-from kschedx.changes.scenarios.missing_pods import pod_name, why_no_place
-from kschedx.changes.scenarios.pods import name_pods, state_on_node, why_not_removed
+from kschedx.changes.scenarios.missing_pods import pod_name, why_pod_stays_pending
+from kschedx.changes.scenarios.pods import describe_unready_pod, name_pods, why_not_removed
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.cluster.budgets import format_budget_limit, never_allows
+from kschedx.model.cluster.budgets import format_budget_limit, never_allows_eviction
 from kschedx.replay.simulate.controllers.disruption import covered_pods, uncountable_pods
 from kschedx.replay.simulate.live_pod import LivePod
 
@@ -42,7 +42,7 @@ def budget_summary(simulated: SimulatedMaintenance, blocked: UnevictedPod) -> Dr
         summary = replace(summary, cause=cause).with_rows(Row(Label.FOUND, f"{rule}, for {pods}"))
     if summary.pending is not None:
         return summary  # the verdict is long already, and so does not name the workload
-    return replace(summary, place=str(workload or f"pod {blocked.pod.key}"))
+    return replace(summary, stuck_workload=str(workload or f"pod {blocked.pod.key}"))
 
 
 def _budget(simulated: SimulatedMaintenance, key: str) -> PodDisruptionBudget:
@@ -91,7 +91,7 @@ def _explain_by_pod_counts(simulated: SimulatedMaintenance, blocked: UnevictedPo
     covered = covered_pods(world, key)
     if why := _why_not_counted(simulated, blocked, covered):
         return DrainSummary(f"{name} cannot count its pods", (Row(Label.WHY, why),))
-    if never_allows(budget.spec, status.expected_pods):
+    if never_allows_eviction(budget.spec, status.expected_pods):
         pods = format_count(status.expected_pods, "pod")
         return DrainSummary(f"{name} has {rule} for {pods}, and so never allows an eviction")
 
@@ -106,7 +106,7 @@ def _explain_by_pod_counts(simulated: SimulatedMaintenance, blocked: UnevictedPo
     active = [live for live in covered if live.active]
     if pending := [live for live in active if not live.node]:
         live = min(pending, key=simulated.is_new)  # prefer a pod that existed before the drain
-        diagnosis = why_no_place(simulated.world, live)
+        diagnosis = why_pod_stays_pending(simulated.world, live)
         if simulated.is_new(live):
             cause = f"{name} waits for an evicted pod, which stays Pending: {diagnosis.cause}"
         else:
@@ -125,7 +125,7 @@ def _not_ready_row(simulated: SimulatedMaintenance, pods: Sequence[LivePod]) -> 
     """Return a row that says why one of these pods is not Ready, and counts the others."""
     live = min(pods, key=simulated.is_new)  # prefer a pod that existed before the drain
     more = len(pods) - 1
-    text = f"{pod_name(simulated.world, live)} {state_on_node(live, simulated.world)}"
+    text = f"{pod_name(simulated.world, live)} {describe_unready_pod(live, simulated.world)}"
     others = f", and {more} more {inflect(more, 'is', 'are')} not Ready" if more else ""
     return Row(Label.FOUND, f"{text}{others}")
 

@@ -9,10 +9,10 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.base.record import replace
-from kschedx.changes.scenarios.drain.description import describe
+from kschedx.changes.scenarios.drain.description import describe_drain
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.changes.scenarios.drain.report import DrainRun
-from kschedx.changes.scenarios.drain.variants import Blockers, never_leaves
+from kschedx.changes.scenarios.drain.variants import Blockers, stays_despite_room
 from kschedx.changes.scenarios.pods import name_pods
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.clock import format_duration, grace_period
@@ -36,18 +36,20 @@ def end_state_beyond_blockers(run: DrainRun, blockers: Blockers | None) -> Drain
     if blockers is None or blockers.unblocked is None or not run.stopped_at:
         return run.end_state
     initial = blockers.stuck.world.initial
-    unblocked_end = describe(blockers.unblocked).end_state
+    unblocked_end = describe_drain(blockers.unblocked).end_state
     # `blockers.pods` has one blocked pod for each blocking budget, by the budget's key.
-    budget_keys = set(filter(initial.covered_keys, blockers.pods))
+    budget_keys = set(filter(initial.covered_keys, blockers.pod_by_budget))
     covered_pods = (live for key in budget_keys for live in initial.covered_pods(key))
     blocking_workloads = {initial.store.workload_of(live) for live in covered_pods}
     is_room_irrelevant = all(
-        never_leaves(blockers.stuck, blocked) for blocked in blockers.pods.values()
+        stays_despite_room(blockers.stuck, blocked) for blocked in blockers.pod_by_budget.values()
     )
 
     worst_by_owner = {effect.owner: effect for effect in run.end_state.effects}
     for later in unblocked_end.effects:
-        if later.owner in blocking_workloads or (later.is_short and not is_room_irrelevant):
+        if later.owner in blocking_workloads or (
+            later.ends_with_fewer_pods and not is_room_irrelevant
+        ):
             continue
         earlier = worst_by_owner.get(later.owner, later)
         worst_by_owner[later.owner] = min(
@@ -57,7 +59,7 @@ def end_state_beyond_blockers(run: DrainRun, blockers: Blockers | None) -> Drain
     return replace(run.end_state, effects=worst_first(worst_by_owner.values()), lost_data=lost_data)
 
 
-def outcome_of(
+def workload_outcome_in_drain(
     simulated: SimulatedMaintenance, end_state: DrainEndState, owner: Owner, before: InitialState
 ) -> Outcome:
     """Return how the workload `owner` fares in a drain, with the drain's end state attached.
@@ -69,7 +71,7 @@ def outcome_of(
     return replace(outcome, drain=end_state, effects=end_state.effects)
 
 
-def long_grace_period(
+def long_grace_period_rows(
     simulated: SimulatedMaintenance, run: DrainRun, least_seconds: int = _LONG_GRACE_SECONDS
 ) -> Iterator[Row]:
     """Yield a note if the drain waits for a pod with a grace period of at least `least_seconds`.

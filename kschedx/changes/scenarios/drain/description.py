@@ -24,9 +24,9 @@ from kschedx.changes.scenarios.drain.report import (
     DrainRun,
 )
 from kschedx.changes.scenarios.summary import victims_of
-from kschedx.diagnosis.explain.autoscaling.simulated import not_checked_in
+from kschedx.diagnosis.explain.autoscaling.simulated import describe_not_checked
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.cluster.budgets import format_budget_limit, never_allows
+from kschedx.model.cluster.budgets import format_budget_limit, never_allows_eviction
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.operators import operator_of
 from kschedx.model.cluster.ownership import KRUISE_DAEMON_SET, Owner, is_one_per_node
@@ -34,7 +34,7 @@ from kschedx.model.cluster.references import ObjectName
 from kschedx.replay.engine.causes.simulation import Unknown
 from kschedx.replay.engine.decision import format_rejection
 from kschedx.replay.simulate.controllers.disruption import covered_pods, uncountable_pods
-from kschedx.replay.simulate.effect_reader import why_not_simulated
+from kschedx.replay.simulate.effect_reader import why_no_controller
 from kschedx.replay.simulate.end_state import EndState
 from kschedx.replay.simulate.events import SimulationEvent
 from kschedx.replay.simulate.live_pod import LivePod
@@ -76,7 +76,7 @@ class _MergeKey(NamedTuple):
     """The cause of the event, such as the budgets that refuse an eviction."""
 
 
-def describe(simulated: SimulatedMaintenance) -> DrainRun:
+def describe_drain(simulated: SimulatedMaintenance) -> DrainRun:
     """Return the report of one simulated run of a drain or node upgrade."""
     return _DrainRunBuilder(simulated).build()
 
@@ -135,7 +135,9 @@ class _DrainRunBuilder:
             return waits
         if self.simulated.doubts:
             return tuple(doubt.message for doubt in self.simulated.doubts)
-        return tuple(f"{key}: {why}" for key, why in sorted(not_checked_in(self.world).items()))
+        return tuple(
+            f"{key}: {why}" for key, why in sorted(describe_not_checked(self.world).items())
+        )
 
     def _end_state(self, *, completes: bool) -> DrainEndState:
         """Return the state in which the drain leaves the workloads and their data."""
@@ -146,7 +148,7 @@ class _DrainRunBuilder:
         # Only pods that ran before the drain count as having emptyDir data to lose.
         deleted = (event.pod for event in simulated.own_events if event.code == "deleted")
         old_pods = (
-            live for live in deleted if live.node and initial.has(live) and not live.terminal
+            live for live in deleted if live.node and initial.has_pod(live) and not live.terminal
         )
         return DrainEndState(
             completes=completes,
@@ -192,11 +194,11 @@ class _DrainRunBuilder:
         for event in world.events:
             owner = event.workload
             if event.code == "deleted" and owner is not None and not world.simulates(owner):
-                keys = budget_index.of(event.pod.pod)
-                doubt_by_budget.update(dict.fromkeys(keys, why_not_simulated(owner)))
-        for pod_key, why in not_checked_in(world).items():
+                keys = budget_index.covering(event.pod.pod)
+                doubt_by_budget.update(dict.fromkeys(keys, why_no_controller(owner)))
+        for pod_key, why in describe_not_checked(world).items():
             if pod_key in world.store.pods:
-                keys = budget_index.of(world.store.pods[pod_key].pod)
+                keys = budget_index.covering(world.store.pods[pod_key].pod)
                 doubt_by_budget.update(dict.fromkeys(keys, f"{pod_key} is not checked: {why}"))
 
         on_stuck_node = [
@@ -253,7 +255,7 @@ class _DrainRunBuilder:
         live = self.world.store.pods.get(live.key) or live
         if live.node in self.world.initial.dead_nodes:
             return f"deleted, but {self.world.initial.why_dead(live.node)}"
-        if finalizers := live.pod.holding_finalizers:
+        if finalizers := live.pod.blocking_finalizers:
             return f"deleted, but held by finalizer {join_names(finalizers)}"
         if live.stuck:
             return "deleted, but not stopped long after its grace period"
@@ -273,7 +275,7 @@ class _DrainRunBuilder:
             yield f"{key} {obstacle.cause}"
         if obstacle or unscaled or not expected or budget.status.sync_failed:
             return  # the number of Ready pods is not why this budget refuses
-        if never_allows(budget.spec, expected):
+        if never_allows_eviction(budget.spec, expected):
             pods = format_count(expected, "pod")
             yield f"{key} has {format_budget_limit(budget.spec)}, and there should be only {pods}"
             return
@@ -300,7 +302,7 @@ class _DrainRunBuilder:
         if is_one_per_node(live.pod) and owner is not None and owner.kind != KRUISE_DAEMON_SET:
             return None
         if owner is not None and not self.world.simulates(owner):
-            self.not_simulated[owner] = why_not_simulated(owner)
+            self.not_simulated[owner] = why_no_controller(owner)
         # An operator may own a pod without being its controller, as OLM does its catalogs' pods.
         if owner is None and (operator := operator_of(live.pod)):
             self.not_simulated[Owner.of(live.pod)] = Unknown.MAY_RECREATE.of(operator, live.key)
@@ -332,7 +334,7 @@ class _DrainRunBuilder:
         outcome = EndState(world, workload, world.initial, reader, events).outcome()
         pending = [live.key for live in self._left_pending if self._workload_of(live) == workload]
         # If the fate of one Pending pod is unknown, the workload is not checked, and lists none.
-        reasons = map(not_checked_in(world).get, reversed(pending))
+        reasons = map(describe_not_checked(world).get, reversed(pending))
         doubt = next(filter(None, reasons), "")
         not_checked = doubt or self.not_simulated.get(workload, "")
         return replace(outcome, pending=() if doubt else tuple(pending), not_checked=not_checked)
@@ -423,7 +425,7 @@ class _DrainRunBuilder:
                 victims = {(event.at, key) for key in event.facts["victims"]}
             is_victim = event.code == "deleted" and (event.at, event.pod.key) in victims
             # `anyway` has the pods of preemptions that happen even without the drain.
-            if is_victim or self.simulated.anyway.has(event.pod):
+            if is_victim or self.simulated.anyway.involves(event.pod):
                 yield None
             else:
                 yield self._merge_key(event)

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping
 
 from kschedx.base.words import inflect, join_few_names
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
-from kschedx.changes.scenarios.missing_pods import why_no_place
+from kschedx.changes.scenarios.missing_pods import why_pod_stays_pending
 from kschedx.diagnosis.rows.refusals import refusal_reason, refusal_rows
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.ownership import Owner
@@ -21,7 +21,7 @@ def pending_rows(simulated: SimulatedMaintenance, live: LivePod) -> Iterator[Row
 
     This is for an answer whose verdict is about something else, and so does not give that reason.
     """
-    summary = why_no_place(simulated.world, live)
+    summary = why_pod_stays_pending(simulated.world, live)
     yield Row(Label.WHY, f"{summary.symptom}: {summary.cause}", is_replayed=True)
     yield from (row.as_detail() for row in summary.rows)
 

@@ -2,7 +2,7 @@
 
 The model runs inside a simulated cluster (`World`), whose clock jumps from one planned event to the
 next. So it cannot block and wait as kubectl does. Instead, the caller lets the cluster run, calls
-`Kubectl.advance` in between, and calls `give_up` once nothing can change any more.
+`KubectlDrain.advance` in between, and calls `give_up` once nothing can change any more.
 
 Upstream: kubectl pkg/cmd/drain/drain.go RunDrain, pkg/drain/filters.go, pkg/drain/drain.go
 evictPods, waitForDelete (v0.35.4).
@@ -17,7 +17,7 @@ from functools import partial
 from typing import Final, Self
 
 from kschedx.base.record import Record, replace
-from kschedx.model.api.pod import MIRROR
+from kschedx.model.api.pod import MIRROR_POD_ANNOTATION
 from kschedx.model.api.selectors import EVERYTHING, Selector
 from kschedx.model.cluster.clock import Seconds, grace_period
 from kschedx.replay.simulate import nodes
@@ -32,7 +32,7 @@ from kschedx.replay.simulate.eviction import (
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
 
-RETRY_SECONDS: Final = 5
+EVICTION_RETRY_SECONDS: Final = 5
 """The time after which kubectl repeats an eviction that a disruption budget has refused."""
 _POLL_SECONDS: Final = 1
 """Interval at which kubectl checks whether an evicted pod is gone."""
@@ -124,7 +124,7 @@ class DrainedNode(Record):
     evicted: int
     """Number of pods that left the node."""
     blocked: tuple[UnevictedPod, ...] = ()
-    for_ever: bool = False
+    waits_forever: bool = False
     """Whether kubectl would retry forever, because the drain is stuck and has no timeout."""
     out_of_time: bool = False
     """Whether the timeout expired while pods were still stopping or starting."""
@@ -146,12 +146,15 @@ class DrainedNode(Record):
             return "drained"
         if any(pod.why in NEEDED_OPTION for pod in self.blocked):
             return "refused"
-        return "waits" if self.for_ever else "not-drained"
+        return "waits" if self.waits_forever else "not-drained"
 
 
 def is_skipped(world: World, live: LivePod, options: DrainOptions) -> bool:
     """Whether kubectl skips the pod, which then does not block the drain of its node."""
-    if not options.pod_selector.matches(live.pod.labels) or MIRROR in live.pod.metadata.annotations:
+    if (
+        not options.pod_selector.matches(live.pod.labels)
+        or MIRROR_POD_ANNOTATION in live.pod.metadata.annotations
+    ):
         return True
     if options.skip_wait_seconds and _is_overdue(world, live, options):
         return True
@@ -161,14 +164,14 @@ def is_skipped(world: World, live: LivePod, options: DrainOptions) -> bool:
 def _deletion_time(world: World, live: LivePod) -> Seconds | None:
     """Return the pod's deletionTimestamp, which is the end of its grace period, or None."""
     initial = world.initial
-    stated = initial.calendar.seconds(live.pod.metadata.deletion_timestamp)
-    if stated is None or (initial.has(live) and initial.store.pods[live.key].terminating):
+    stated = initial.calendar.seconds_from_start(live.pod.metadata.deletion_timestamp)
+    if stated is None or (initial.has_pod(live) and initial.store.pods[live.key].terminating):
         return stated
     # For a pod that the simulation has deleted, the field has only the time of the deletion.
     if not live.terminal:
         return stated + grace_period(live.pod)
     # Once the containers have stopped, the kubelet deletes the pod again without a grace period.
-    return stated + min(world.timing.stop(live.pod), grace_period(live.pod))
+    return stated + min(world.timing.seconds_to_stop(live.pod), grace_period(live.pod))
 
 
 def _is_overdue(world: World, live: LivePod, options: DrainOptions) -> bool:
@@ -307,7 +310,7 @@ class _NodeDrain:
                 # For a budget with a stale status, the client library first retries on its own.
                 is_stale = eviction.answer is EvictionResponse.NOT_COUNTED
                 delay = NOT_COUNTED_SECONDS if is_stale else 0
-                world.event_queue.add(now + delay + RETRY_SECONDS, CLIENT, retry)
+                world.event_queue.add(now + delay + EVICTION_RETRY_SECONDS, CLIENT, retry)
 
     def _poll(self, leaving: _PodEviction) -> None:
         """Check whether an evicted pod is gone, and record when kubectl notices that.
@@ -392,7 +395,7 @@ class _NodeDrain:
             ended,
             evicted=len(self._leaving) - len(failed),
             blocked=blocked,
-            for_ever=self.for_ever,
+            waits_forever=self.for_ever,
             out_of_time=out_of_time,
             abandoned=tuple(self._abandoned),
         )
@@ -410,7 +413,7 @@ class _NodeDrain:
         )
 
 
-class Kubectl:
+class KubectlDrain:
     """One call of kubectl drain, which cordons all its nodes and then drains them one by one."""
 
     def __init__(

@@ -17,21 +17,21 @@ from kschedx.changes.scenarios.drain.kubectl import (
     BlockReason,
     DrainedNode,
     DrainOptions,
-    Kubectl,
+    KubectlDrain,
     UnevictedPod,
 )
 from kschedx.changes.scenarios.drain.node_replacement import NodeReplacement, NodeReturn
 from kschedx.changes.scenarios.drain.operators.operators import Operators
 from kschedx.changes.scenarios.missing_input import SAVE_ALL_PODS
-from kschedx.changes.scenarios.summary import unread_budgets
+from kschedx.changes.scenarios.summary import unread_budgets_doubt
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.node import Node
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.budgets import never_allows
+from kschedx.model.cluster.budgets import never_allows_eviction
 from kschedx.model.cluster.clock import Seconds, Timing
-from kschedx.model.cluster.missing_facts import unseen_pods
-from kschedx.model.cluster.new_nodes import clone_node, per_node_labels, with_lasting_fault
+from kschedx.model.cluster.missing_facts import describe_unseen_pods
+from kschedx.model.cluster.new_nodes import clone_node, per_node_labels, with_network_fault
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.placement import ZONE
 from kschedx.model.cluster.pod_creation import CreationRefusal
@@ -47,9 +47,13 @@ from kschedx.replay.simulate.events import SimulationEvent
 from kschedx.replay.simulate.eviction import EvictionApi
 from kschedx.replay.simulate.initial_state import SIMULATED_UID_PREFIX
 from kschedx.replay.simulate.live_pod import LivePod
-from kschedx.replay.simulate.new_pod_doubts import doubt_new_pods
+from kschedx.replay.simulate.new_pod_doubts import mark_uncertain_new_pods
 from kschedx.replay.simulate.orders import Choices
-from kschedx.replay.simulate.other_pods import Anyway, doubt_if_they_matter, set_aside_undecided
+from kschedx.replay.simulate.other_pods import (
+    UnrelatedPreemptions,
+    mark_unknown_if_undecided_matter,
+    set_aside_undecided,
+)
 from kschedx.replay.simulate.run import Result, run
 from kschedx.replay.simulate.scenario import Scenario
 from kschedx.replay.simulate.simulation import Simulation
@@ -80,7 +84,7 @@ class Maintenance(Scenario):
     """
     after_taint_evictions: bool = False
     """Whether to begin only when NoExecute taints have evicted their pods, as on a dead node."""
-    first: tuple[Workload, ...] = ()
+    applied_first: tuple[Workload, ...] = ()
     """Workload changes that are applied before the first node is drained.
 
     In a drain without an upgrade, the nodes are cordoned before the changes are applied.
@@ -114,18 +118,18 @@ class Maintenance(Scenario):
             ),
         )
         result = run(self.control_plane, self.snapshot, change, choices)
-        return SimulatedMaintenance.of(self, result, cast("DrainEnd", result.ends[0]))
+        return SimulatedMaintenance.of(self, result, cast("DrainEnd", result.step_results[0]))
 
 
-def ailing_workloads(world: World) -> set[Owner]:
+def already_failing_workloads(world: World) -> set[Owner]:
     """Return the workloads that get a new Ready pod, although they were failing at the start."""
     initial = world.initial
     with_new_ready_pod = {event.workload for event in world.events if event.code == "ready"}
 
     def was_failing(owner: Owner) -> bool:
         pods = [live for live in initial.store.pods_of_workload(owner) if live.active]
-        # A pod in `young` has only just started, so it is too early to say that it fails.
-        if any(not live.ready and live.key not in initial.unready.young for live in pods):
+        # A pod in `just_started` has only just started, so it is too early to say that it fails.
+        if any(not live.ready and live.key not in initial.unready.just_started for live in pods):
             return True
         workload = initial.store.workloads.get(owner)
         if workload is None or len(pods) >= workload.desired_pods:
@@ -204,7 +208,7 @@ class SimulatedMaintenance(Record, dict=True):
     operators: Operators
     """The simulated operators of the drained pods, such as that of a database."""
     unfinished: frozenset[Owner]
-    """The workloads of `Maintenance.first` that lack a Ready pod when the drain begins."""
+    """The workloads of `Maintenance.applied_first` that lack a Ready pod when the drain begins."""
     doubts: tuple[Doubt, ...] = ()
     """The doubts about what was not read, and could stop the real drain."""
 
@@ -214,7 +218,9 @@ class SimulatedMaintenance(Record, dict=True):
         world = result.world
         # Real replacements may fare worse than simulated ones. Unrelated Pending pods, however,
         # should not make the result unknown.
-        doubt_new_pods(world, (event.workload for event in world.events if event.code == "ready"))
+        mark_uncertain_new_pods(
+            world, (event.workload for event in world.events if event.code == "ready")
+        )
         set_aside_undecided(world)
         return cls(plan, result, end.drained, end.steps, end.operators, end.unfinished, end.doubts)
 
@@ -232,9 +238,9 @@ class SimulatedMaintenance(Record, dict=True):
         return self.world.choices
 
     @property
-    def anyway(self) -> Anyway:
+    def anyway(self) -> UnrelatedPreemptions:
         """The preemptions that happen even without the drain, with all that follows from them."""
-        return self.result.anyway
+        return self.result.unrelated_preemptions
 
     @property
     def own_events(self) -> Sequence[SimulationEvent]:
@@ -250,14 +256,20 @@ class SimulatedMaintenance(Record, dict=True):
         plan = self.maintenance
         effects = self.result.effects
         deleted = (event for event in self.world.events if event.code == "deleted")
-        dispensable = {event.workload for event in deleted if self.operators.sparing(event.pod)}
+        dispensable = {
+            event.workload
+            for event in deleted
+            if self.operators.storage_cluster_tolerating_loss(event.pod)
+        }
         # --disable-eviction bypasses the budgets by which the operator limits the loss.
         if plan.options.disable_eviction or not dispensable:
             return effects
 
         def is_routine(effect: Effect) -> bool:
             # After a drain the node is still cordoned, but after an upgrade the pod should be back.
-            return effect.owner in dispensable and not (plan.replacement and effect.is_short)
+            return effect.owner in dispensable and not (
+                plan.replacement and effect.ends_with_fewer_pods
+            )
 
         return worst_first(replace(effect, is_routine=is_routine(effect)) for effect in effects)
 
@@ -265,10 +277,10 @@ class SimulatedMaintenance(Record, dict=True):
     def left_pending(self) -> list[LivePod]:
         """The pods that the drain has caused to be created, and that have no node at its end."""
         waiting = (live for live in self.world.store.pods.unsettled() if not live.node)
-        return [live for live in waiting if self.is_new(live) and not self.anyway.has(live)]
+        return [live for live in waiting if self.is_new(live) and not self.anyway.involves(live)]
 
     @property
-    def awaited(self) -> list[LivePod]:
+    def awaited_pods(self) -> list[LivePod]:
         """The pods that were Pending before the drain, and for which a blocking budget waits."""
         waiting_budgets: set[str] = set()
         for blocked in self.blocked:
@@ -295,15 +307,15 @@ class SimulatedMaintenance(Record, dict=True):
             plan = replace(self.maintenance, taken_by_undecided=other_nodes)
             return comparable_result(plan.simulate(self.choices.repeat()))
 
-        doubt_if_they_matter(self.world, comparable_result(self), result_if_taken)
+        mark_unknown_if_undecided_matter(self.world, comparable_result(self), result_if_taken)
 
     @property
     def broken_workloads(self) -> set[Owner]:
         """The drained workloads with a revision whose pods all fail, as new ones probably will."""
-        owners = filter(None, (owner for owner, _ in self.world.initial.unready.broken))
+        owners = filter(None, (owner for owner, _ in self.world.initial.unready.broken_revisions))
         return set(map(self.world.store.top_owner, owners)) & self.world.watched
 
-    def needing_recovery(self, losing: Iterable[WorkloadReadiness]) -> list[str]:
+    def workloads_needing_recovery(self, losing: Iterable[WorkloadReadiness]) -> list[str]:
         """Return the names of those in `losing` whose new pods are only assumed to stay not Ready.
 
         That leaves out the `broken_workloads`, whose present pods show that new ones will fail.
@@ -341,8 +353,10 @@ class SimulatedMaintenance(Record, dict=True):
         """
         initial = self.world.initial
         pods = [blocked.pod for blocked in self.blocked]
-        were_pending = all(initial.has(live) and not initial.has_on_node(live) for live in pods)
-        return were_pending and bool(unseen_pods(initial.snapshot))
+        were_pending = all(
+            initial.has_pod(live) and not initial.has_pod_on_node(live) for live in pods
+        )
+        return were_pending and bool(describe_unseen_pods(initial.snapshot))
 
     @property
     def all_blocked(self) -> list[UnevictedPod]:
@@ -353,9 +367,9 @@ class SimulatedMaintenance(Record, dict=True):
         """Return whether the budget `key` keeps the pod `blocked` even if all pods are Ready."""
         if self.operators.governs(key):
             obstacle = self.operators.obstacle(key, blocked)
-            return obstacle is not None and obstacle.lasting
+            return obstacle is not None and obstacle.is_permanent
         budget = self.world.snapshot.all(PodDisruptionBudget)[key]
-        return never_allows(budget.spec, budget.status.expected_pods)
+        return never_allows_eviction(budget.spec, budget.status.expected_pods)
 
     def refusals(self, budget: str) -> dict[Owner, CreationRefusal]:
         """Return the workloads under a budget whose new pods are refused, with the reasons."""
@@ -365,7 +379,7 @@ class SimulatedMaintenance(Record, dict=True):
         return {owner: why for owner in sorted(owners) if (why := world.refusal_of(owner))}
 
     def is_new(self, live: LivePod) -> bool:
-        return not self.world.initial.has(live)
+        return not self.world.initial.has_pod(live)
 
     @property
     def succeeds(self) -> bool:
@@ -388,7 +402,7 @@ class _Drainer:
         budget_index = self.world.budgets
         self._pods = self.world.store.pods.on_nodes(set(maintenance.nodes))
         # Evictions are decided by a budget's status, so bring that up to date first.
-        budget_keys = {key for live in self._pods for key in budget_index.of(live.pod)}
+        budget_keys = {key for live in self._pods for key in budget_index.covering(live.pod)}
         self.simulation.disruption.recount(sorted(budget_keys))
         self.operators = Operators(self.simulation, self._pods)
 
@@ -397,14 +411,14 @@ class _Drainer:
         self.world.watched.update(filter(None, map(self.world.store.workload_of, self._pods)))
         if self._plan.after_taint_evictions:
             EvictByTaints().perform(self.simulation)
-        if self._plan.first:
+        if self._plan.applied_first:
             if self._plan.replacement is None:
                 self._cordon_all()
-            self.simulation.apply_workloads(self._plan.first)
+            self.simulation.apply_workloads(self._plan.applied_first)
             self.simulation.run()
             self.simulation.wait()
             self.unfinished = frozenset(
-                Owner.of(item) for item in self._plan.first if self._lacks_ready_pods(item)
+                Owner.of(item) for item in self._plan.applied_first if self._lacks_ready_pods(item)
             )
         if self._plan.replacement is None:
             self._run_kubectl([self._plan.nodes])
@@ -420,10 +434,10 @@ class _Drainer:
     def _doubts(self) -> Iterator[Doubt]:
         """Yield a doubt if the input lacks pods, or lacks budgets although pods were evicted."""
         snapshot = self.world.snapshot
-        if message := unseen_pods(snapshot):
+        if message := describe_unseen_pods(snapshot):
             yield Doubt(message, rows=(SAVE_ALL_PODS,), code=DoubtCode.NOT_READ)
         elif not snapshot.read(PodDisruptionBudget) and self._has_evicted_pods():
-            yield unread_budgets(self.world)
+            yield unread_budgets_doubt(self.world)
 
     def _has_evicted_pods(self) -> bool:
         return any(event.facts.get("why") == "evicted" for event in self.world.events)
@@ -520,7 +534,7 @@ class _Drainer:
         replacement = self._plan.replacement or NodeReplacement()
         model = next(self._models, old)
         new = clone_node(model, name, per_node_labels(old, self._plan.snapshot))
-        new = with_lasting_fault(new, model, self._plan.snapshot)
+        new = with_network_fault(new, model, self._plan.snapshot)
         nodes.add(self.world, replacement.upgrade_node(new), old)
 
     def _run_kubectl(self, calls: Sequence[tuple[str, ...]]) -> bool:
@@ -531,8 +545,10 @@ class _Drainer:
         for names in calls:
             for name in names:
                 if not self.world.cluster.nodes[name].node.spec.unschedulable:
-                    self._record_step("cordoned", name)  # `Kubectl` does the cordoning
-        running = [Kubectl(self.world, self._api, names, self._plan.options) for names in calls]
+                    self._record_step("cordoned", name)  # `KubectlDrain` does the cordoning
+        running = [
+            KubectlDrain(self.world, self._api, names, self._plan.options) for names in calls
+        ]
 
         def ended() -> bool:
             # A list, because every command must advance, even if an earlier one is not done.

@@ -176,12 +176,12 @@ class DrainRun(Record):
         return self.end_state.lost_claims
 
     @property
-    def losing(self) -> tuple[WorkloadReadiness, ...]:
+    def workloads_losing_pods(self) -> tuple[WorkloadReadiness, ...]:
         """The workloads that end with fewer Ready pods, although their controller is simulated."""
         return tuple(w for w in self.workloads if w.after < w.before and w.recreated)
 
     @property
-    def unknown(self) -> tuple[WorkloadReadiness, ...]:
+    def workloads_not_recreated(self) -> tuple[WorkloadReadiness, ...]:
         """The workloads that lose Ready pods, and for which replacements are not simulated."""
         return tuple(w for w in self.workloads if w.after < w.before and not w.recreated)
 
@@ -230,7 +230,7 @@ def _readiness_from_outcome(outcome: Outcome) -> WorkloadReadiness:
 class DrainSummary(Summary):
     """The sentences that explain a drain or a node upgrade to the user."""
 
-    place: str = ""
+    stuck_workload: str = ""
     """The workload at which the drain gets stuck; empty if the opening sentence omits it."""
     is_conditional: bool = False
     """Whether `cause` is a condition, which begins with "if"."""
@@ -245,6 +245,6 @@ class DrainSummary(Summary):
         return cls(summary.cause, summary.rows, summary.outlook, summary.symptom)
 
     @property
-    def ending(self) -> str:
+    def cause_suffix(self) -> str:
         """`cause` with a leading colon or space, to be appended to words such as "gets stuck"."""
         return f" {self.cause}" if self.is_conditional else f": {self.cause}"

@@ -11,10 +11,13 @@ from collections.abc import Iterator
 from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.changes.scenarios.drain.kubectl import BlockReason
 from kschedx.changes.scenarios.drain.local_data import zonal_pods
-from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance, ailing_workloads
+from kschedx.changes.scenarios.drain.maintenance import (
+    SimulatedMaintenance,
+    already_failing_workloads,
+)
 from kschedx.changes.scenarios.drain.report import DrainRun
 from kschedx.changes.scenarios.pods import name_pods
-from kschedx.changes.scenarios.summary import ailing_rows, assumption_row
+from kschedx.changes.scenarios.summary import already_failing_rows, assumption_row
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.node import UNSCHEDULABLE
 from kschedx.model.cluster.ownership import KRUISE_DAEMON_SET, is_one_per_node
@@ -24,7 +27,7 @@ from kschedx.replay.simulate.eviction import is_in_phase_pending
 from kschedx.replay.simulate.live_pod import LivePod
 
 
-def left_behind(simulated: SimulatedMaintenance) -> Iterator[Row]:
+def rows_on_remaining_pods(simulated: SimulatedMaintenance) -> Iterator[Row]:
     """Yield a Harm row for pods that return to a drained node, and one for pods that stay."""
     world = simulated.world
     if returning := _returning_pods(simulated):
@@ -115,13 +118,13 @@ def describe_who_may_unblock(simulated: SimulatedMaintenance) -> str:
     operators = simulated.operators
     first_blocked = blocked_pods[0]
     for budget_key in first_blocked.budgets:
-        if clause := operators.may_lift(budget_key, first_blocked.pod):
+        if clause := operators.describe_possible_release(budget_key, first_blocked.pod):
             return clause
 
     # A workload of a custom kind has an operator, even if its reaction to drains is not known.
     custom_owners: set[str] = set()
     for blocked in blocked_pods:
-        if not blocked.budgets or operators.managed_of(blocked.pod) is not None:
+        if not blocked.budgets or operators.managed_resource_of(blocked.pod) is not None:
             continue
         owner = simulated.world.store.workload_of(blocked.pod)
         if owner and owner.kind not in WORKLOADS_BY_NAME:
@@ -139,7 +142,9 @@ def doubts_of_any_drain(simulated: SimulatedMaintenance, run: DrainRun) -> Itera
     """
     world = simulated.world
     plan = simulated.maintenance
-    if world.server.minor < 34 and any(w.kind == KRUISE_DAEMON_SET for w in run.unknown):
+    if world.server.minor < 34 and any(
+        w.kind == KRUISE_DAEMON_SET for w in run.workloads_not_recreated
+    ):
         yield Row(
             Label.UNSURE,
             "a kubectl older than 1.34 may need --force for the pods of OpenKruise's DaemonSet",
@@ -177,9 +182,9 @@ def doubts_of_complete_drain(simulated: SimulatedMaintenance, run: DrainRun) -> 
     """Yield the uncertain conditions on which the success of a simulated drain depends."""
     # An "ailing" workload has failing pods before the drain, yet its new pods become Ready in the
     # simulation.
-    ailing = set(map(str, ailing_workloads(simulated.world)))
-    losing_pods = {readiness.workload for readiness in run.losing}
-    yield from ailing_rows(ailing - losing_pods)
+    ailing = set(map(str, already_failing_workloads(simulated.world)))
+    losing_pods = {readiness.workload for readiness in run.workloads_losing_pods}
+    yield from already_failing_rows(ailing - losing_pods)
     if budget := next(_bypassed_budgets(simulated), ""):
         yield Row(
             Label.UNSURE,
@@ -205,7 +210,7 @@ def _bypassed_budgets(simulated: SimulatedMaintenance) -> Iterator[str]:
     for live in evicted:
         if not is_in_phase_pending(world, live):
             continue
-        for budget_key in world.budgets.of(live.pod):
+        for budget_key in world.budgets.covering(live.pod):
             if simulated.never_allows(budget_key, live):
                 yield budget_key
 

@@ -13,23 +13,23 @@ from kschedx.base.words import format_count, inflect, join_all, join_few_names, 
 from kschedx.changes.scenarios.drain import side_effects
 from kschedx.changes.scenarios.drain.blocked_pods import (
     blocked_summary,
+    name_staying_pods,
     needed_options,
-    staying_pods,
 )
-from kschedx.changes.scenarios.drain.damage import long_grace_period
+from kschedx.changes.scenarios.drain.damage import long_grace_period_rows
 from kschedx.changes.scenarios.drain.kubectl import BlockReason
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.changes.scenarios.drain.report import DrainOutcome, DrainRun, DrainSummary
 from kschedx.changes.scenarios.drain.variants import Blockers
-from kschedx.changes.scenarios.drain.webhooks import webhook_names
+from kschedx.changes.scenarios.drain.webhooks import name_webhooks_and_pods
 from kschedx.changes.scenarios.missing_input import SAVE_ALL_PODS
-from kschedx.changes.scenarios.summary import ENDLESS, preemption_rows, undecided_summary
+from kschedx.changes.scenarios.summary import ENDLESS_SUMMARY, preemption_rows, undecided_summary
 from kschedx.diagnosis.rows.losses import loss_rows, lost_data_rows
 from kschedx.diagnosis.rows.naming import Naming
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.clock import format_duration
-from kschedx.model.cluster.missing_facts import unseen_pods
-from kschedx.replay.simulate.effect import BARE_POD, Effect, worse_than
+from kschedx.model.cluster.missing_facts import describe_unseen_pods
+from kschedx.replay.simulate.effect import BARE_POD, Effect, effects_worse_than
 from kschedx.replay.simulate.outcome import DrainEndState
 
 _MAX_BUDGETS: Final = 8
@@ -60,7 +60,7 @@ class DrainSummarizer(Record, dict=True):
         simulated = self.simulated
         run = self.run
         if self.outcome is DrainOutcome.NOT_CHECKED:
-            summary = self.not_checked()
+            summary = self.explain_not_checked()
         elif self.blockers and self.outcome.finding:
             summary = self._explain_stuck_drain(self.blockers)
         elif self.outcome is DrainOutcome.BY_FORCE:
@@ -86,13 +86,13 @@ class DrainSummarizer(Record, dict=True):
 
     # One summary for each outcome
 
-    def not_checked(self) -> DrainSummary:
+    def explain_not_checked(self) -> DrainSummary:
         """Explain why the outcome of the drain is not known."""
         simulated = self.simulated
         world = self.simulated.world
         if not world.settled:
-            return DrainSummary.of(ENDLESS)
-        missing_pods_clause = unseen_pods(world.snapshot)
+            return DrainSummary.of(ENDLESS_SUMMARY)
+        missing_pods_clause = describe_unseen_pods(world.snapshot)
         if missing_pods_clause and (simulated.may_have_no_blocker or not simulated.stopped_at):
             return DrainSummary(missing_pods_clause, (SAVE_ALL_PODS,))
         if simulated.stopped_at:
@@ -100,7 +100,7 @@ class DrainSummarizer(Record, dict=True):
             budget_key = simulated.blocked[0].budgets[0]
             why = Row(
                 Label.WHY,
-                f"until they are Ready, it keeps {staying_pods(simulated)} "
+                f"until they are Ready, it keeps {name_staying_pods(simulated)} "
                 f"on {self.run.stopped_at}",
             )
             return DrainSummary(
@@ -117,7 +117,9 @@ class DrainSummarizer(Record, dict=True):
             outlook = f"Nothing else stops the {self._noun}."
             doubt = self.simulated.doubts[0]
             return DrainSummary(doubt.message, doubt.rows, outlook)
-        if names := join_few_names(self.simulated.needing_recovery(self.run.losing)):
+        if names := join_few_names(
+            self.simulated.workloads_needing_recovery(self.run.workloads_losing_pods)
+        ):
             unsure = Row(
                 Label.UNSURE,
                 "it evicts pods that are not Ready now, and nothing shows that they recover",
@@ -125,7 +127,7 @@ class DrainSummarizer(Record, dict=True):
             outlook = f"Nothing stops the {self._noun} itself."
             return DrainSummary(f"{names} may lose Ready pods", (unsure,), outlook)
         # The only reason that remains is an admission webhook for evictions.
-        webhooks, pods = webhook_names(self.simulated.world)
+        webhooks, pods = name_webhooks_and_pods(self.simulated.world)
         why = Row(Label.WHY, f"the API server asks before it evicts {pods}")
         outlook = f"Nothing else stops the {self._noun}."
         return DrainSummary(f"{webhooks} may refuse evictions", (why,), outlook)
@@ -135,7 +137,7 @@ class DrainSummarizer(Record, dict=True):
         run = self.run
         evicted_count = sum(node.left for node in run.nodes)
         pods = format_count(evicted_count, "pod")
-        if evicted_count and any(effect.is_short for effect in self.effects):
+        if evicted_count and any(effect.ends_with_fewer_pods for effect in self.effects):
             yield f"It evicts {pods}."
         elif evicted_count:
             yield f"It evicts {pods}, and no workload ends with fewer Ready pods."
@@ -171,7 +173,7 @@ class DrainSummarizer(Record, dict=True):
     @property
     def _all_evicted_pods_find_nodes(self) -> bool:
         """Whether the drain evicts pods, and each is known to be replaced on some node."""
-        if any(effect.is_short for effect in self.effects) or self.run.preempted:
+        if any(effect.ends_with_fewer_pods for effect in self.effects) or self.run.preempted:
             return False
         if not any(node.left for node in self.run.nodes):
             return False
@@ -209,7 +211,7 @@ class DrainSummarizer(Record, dict=True):
         for simulated in (blockers.stuck, blockers.with_options):
             if simulated.blocked:
                 already_named.update(simulated.blocked[0].budgets)
-        other_budgets = sorted(blockers.pods.keys() - already_named)
+        other_budgets = sorted(blockers.pod_by_budget.keys() - already_named)
         if not other_budgets:
             return
         names = other_budgets[:_MAX_BUDGETS]
@@ -228,7 +230,7 @@ class DrainSummarizer(Record, dict=True):
         is_unsure = self._may_drain_without_force()
         stuck = blocked_summary(blockers.stuck if blockers else simulated)
         verb = "may get stuck" if is_unsure else "gets stuck"
-        why = Row(Label.WHY, f"the drain of {undrained[0]} {verb}{stuck.ending}")
+        why = Row(Label.WHY, f"the drain of {undrained[0]} {verb}{stuck.cause_suffix}")
         nodes = undrained[0] if len(undrained) == 1 else f"{len(undrained)} nodes"
         cause = f"{nodes} {'may' if is_unsure else 'would'} be removed by force"
 
@@ -255,7 +257,8 @@ class DrainSummarizer(Record, dict=True):
                 continue
             for blocked in node.blocked:
                 if not any(
-                    simulated.operators.may_lift(key, blocked.pod) for key in blocked.budgets
+                    simulated.operators.describe_possible_release(key, blocked.pod)
+                    for key in blocked.budgets
                 ):
                     return False
         return True
@@ -264,7 +267,9 @@ class DrainSummarizer(Record, dict=True):
 
     def side_effects(self) -> Iterator[str]:
         """Yield clauses on harm of the drain that is not reported as a loss of Ready pods."""
-        already_reported = {str(effect.workload) for effect in self.effects if effect.is_short}
+        already_reported = {
+            str(effect.workload) for effect in self.effects if effect.ends_with_fewer_pods
+        }
         with_pending_pods = (w.workload for w in self.run.workloads if w.pending)
         unreported = [name for name in with_pending_pods if name not in already_reported]
         if names := join_few_names(unreported):
@@ -279,7 +284,7 @@ class DrainSummarizer(Record, dict=True):
             storage_clusters = join_few_names(sorted(set(self._routine_effects.values())))
             nodes = inflect(len(self.simulated.maintenance.nodes), "the node", "the nodes")
             yield f"{pods} of {storage_clusters} would wait for {nodes} to return, which is routine"
-        yield from (row.text for row in side_effects.left_behind(self.simulated))
+        yield from (row.text for row in side_effects.rows_on_remaining_pods(self.simulated))
 
     @cached_property
     def _routine_effects(self) -> dict[Effect, str]:
@@ -291,7 +296,8 @@ class DrainSummarizer(Record, dict=True):
         simulated = self.simulated
         deletions = (event for event in simulated.world.events if event.code == "deleted")
         storage_cluster_by_workload = {
-            event.workload: simulated.operators.sparing(event.pod) for event in deletions
+            event.workload: simulated.operators.storage_cluster_tolerating_loss(event.pod)
+            for event in deletions
         }
         return {
             effect: str(storage_cluster_by_workload.get(effect.owner))
@@ -301,7 +307,7 @@ class DrainSummarizer(Record, dict=True):
 
     def _harm_rows(self) -> Iterator[Row]:
         """Yield rows on losses beyond the stuck node, on lost data, and on reduced redundancy."""
-        effects_once_unblocked = worse_than(self.end_state.effects, self.effects)
+        effects_once_unblocked = effects_worse_than(self.end_state.effects, self.effects)
         yield from loss_rows(effects_once_unblocked, self._naming, "even with a fix, ")
 
         # In a plain drain, the user has accepted the loss of data with a flag of kubectl.
@@ -327,9 +333,11 @@ class DrainSummarizer(Record, dict=True):
         completes = self.run.outcome is DrainOutcome.COMPLETES
         if completes and not self.outcome.finding:
             yield from side_effects.doubts_of_complete_drain(simulated, self.run)
-            yield from long_grace_period(simulated, self.run)
-        webhooks, pods = webhook_names(world)
+            yield from long_grace_period_rows(simulated, self.run)
+        webhooks, pods = name_webhooks_and_pods(world)
         # If nothing else is in doubt, the summary has named the webhooks as its cause.
-        is_named_as_cause = completes and not simulated.needing_recovery(self.run.losing)
+        is_named_as_cause = completes and not simulated.workloads_needing_recovery(
+            self.run.workloads_losing_pods
+        )
         if webhooks and not is_named_as_cause:
             yield Row(Label.UNSURE, f"{webhooks} may refuse to evict {pods}")

@@ -16,7 +16,7 @@ from typing import Final
 from kschedx.base.record import Record, replace
 from kschedx.base.words import join_few_names
 from kschedx.base.work import Allowance, SearchKind
-from kschedx.changes.scenarios.drain.description import describe
+from kschedx.changes.scenarios.drain.description import describe_drain
 from kschedx.changes.scenarios.drain.kubectl import (
     NEEDED_OPTION,
     BlockReason,
@@ -57,7 +57,7 @@ class DecidingRuns(Record):
 
     Empty if there is no `best`, or if the reason why `worst` fails already explains the doubt.
     """
-    earlier: SimulatedMaintenance | None = None
+    stuck_earlier: SimulatedMaintenance | None = None
     """A run that gets stuck at another obstacle, which may not be real; None if there is none.
 
     `worst` is then the same drain without that obstacle, and still gets stuck.
@@ -112,7 +112,7 @@ def _compare_with_best_case(
         return DecidingRuns(worst, best, (_RECOVERY_RISK,) if needs_recovery else ())
     # Even the best case gets stuck. Its obstacle is certain, so the answer describes that run.
     has_same_obstacle = _budgets_of_first_blocked_pod(worst) == _budgets_of_first_blocked_pod(best)
-    return DecidingRuns(best, earlier=None if has_same_obstacle else worst)
+    return DecidingRuns(best, stuck_earlier=None if has_same_obstacle else worst)
 
 
 def _budgets_of_first_blocked_pod(run: SimulatedMaintenance) -> tuple[str, ...] | None:
@@ -266,7 +266,9 @@ def _without_liftable_budgets(stuck: SimulatedMaintenance) -> Maintenance | None
     operators = stuck.operators
     keys: set[str] = set()
     for blocked in stuck.blocked:
-        keys.update(key for key in blocked.budgets if operators.may_lift(key, blocked.pod))
+        keys.update(
+            key for key in blocked.budgets if operators.describe_possible_release(key, blocked.pod)
+        )
     if not keys:
         return None
     # An operator would replace one budget that it governs with another, so remove them all.
@@ -292,18 +294,18 @@ def _may_become_ready(live: LivePod, run: SimulatedMaintenance) -> bool:
     unready = run.world.initial.unready
     if live.pod.status.phase != "Running" or live.ready or unready.is_bound_to_fail(live):
         return False
-    return run.is_new(live) or live.key in unready.young
+    return run.is_new(live) or live.key in unready.just_started
 
 
-def may_be_lifted(stuck: SimulatedMaintenance) -> bool:
+def may_all_budgets_be_lifted(stuck: SimulatedMaintenance) -> bool:
     """Whether operators may still lift the budgets of all pods that block the drain."""
-    may_lift = stuck.operators.may_lift
+    may_lift = stuck.operators.describe_possible_release
     return all(
         any(may_lift(key, blocked.pod) for key in blocked.budgets) for blocked in stuck.blocked
     )
 
 
-def never_leaves(simulated: SimulatedMaintenance, blocked: UnevictedPod) -> bool:
+def stays_despite_room(simulated: SimulatedMaintenance, blocked: UnevictedPod) -> bool:
     """Whether the pod stays on its node however much room the other nodes have."""
     if blocked.why is not BlockReason.BUDGET:
         # Room does not help a pod that has several budgets, or a budget that cannot be counted.
@@ -326,7 +328,7 @@ class Blockers(Record):
     """The drain as the user has asked for it."""
     with_options: SimulatedMaintenance
     """The same drain with the options that kubectl asks for; `stuck` if none is missing."""
-    pods: Mapping[str, UnevictedPod]
+    pod_by_budget: Mapping[str, UnevictedPod]
     """One blocked pod for each budget that stops the drain, by the budget's "namespace/name"."""
     unblocked: SimulatedMaintenance | None
     """The same drain without those budgets, which succeeds.
@@ -340,7 +342,7 @@ class Blockers(Record):
         run = self.with_options
         if run is self.stuck or not _budgets_of_first_blocked_pod(run):
             return False
-        return describe(run).outcome.finding
+        return describe_drain(run).outcome.finding
 
 
 def find_blockers(first: SimulatedMaintenance) -> Blockers:

@@ -46,7 +46,7 @@ def _has_eviction_rule(hook: Webhook, *, general: bool) -> bool:
     """
     for rule in hook.rules:
         # An eviction is a CREATE request for the subresource pods/eviction.
-        if not rule.has_creations:
+        if not rule.matches_creations:
             continue
         if _EVICTION in rule.resources:
             is_general = "*" in rule.resources
@@ -70,7 +70,7 @@ def _is_asked(hook: Webhook, live: LivePod, world: World) -> bool:
     return hook.selects(namespace, {})
 
 
-def webhook_names(world: World) -> tuple[str, str]:
+def name_webhooks_and_pods(world: World) -> tuple[str, str]:
     """Return words for the webhooks that are asked about evictions, and words for their pods.
 
     An example is ("webhook a.example.com", "2 pods of Deployment shop/web"). Both are empty if no

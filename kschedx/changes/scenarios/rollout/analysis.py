@@ -11,7 +11,10 @@ from typing import Self
 
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import format_count
-from kschedx.changes.scenarios.rollout.assumptions import assumption_on_grace, deciding_assumptions
+from kschedx.changes.scenarios.rollout.assumptions import (
+    assumption_on_grace_period,
+    deciding_assumptions,
+)
 from kschedx.changes.scenarios.rollout.change import RESTARTED, action_of, differences, is_under_way
 from kschedx.changes.scenarios.rollout.new_pods import extra_pods, search_blocking_pod
 from kschedx.changes.scenarios.rollout.report import ArrivalSearch, RolloutOutcome, RolloutRun
@@ -29,7 +32,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.rollable import Rollable, as_rollable
 from kschedx.model.api.workloads.workload import Scalable
 from kschedx.model.cluster.clock import Seconds, format_rounded
-from kschedx.model.cluster.mutations.addition import assumptions_on
+from kschedx.model.cluster.mutations.addition import describe_additions
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.cluster.ownership import is_custom_workload
 from kschedx.model.cluster.pod_creation import invalid_resources
@@ -39,7 +42,7 @@ from kschedx.model.snapshot.admission.start_settings import start_settings_of
 from kschedx.replay.engine.scheduler import Scheduler
 from kschedx.replay.simulate.change import waits_for_deletion
 from kschedx.replay.simulate.effect import Effect
-from kschedx.replay.simulate.new_pod_doubts import doubt_new_pods
+from kschedx.replay.simulate.new_pod_doubts import mark_uncertain_new_pods
 from kschedx.replay.simulate.rollout import SimulatedRollout
 from kschedx.replay.simulate.unready_pods import Recovery
 
@@ -82,7 +85,7 @@ class RolloutAnalysis(Record, dict=True):
             best = replace(rollout, steps=steps).simulate()
             if order == "best" and best.succeeds:
                 worst = best
-        elif seeks_better_run and best.doubted_pods:
+        elif seeks_better_run and best.pods_assumed_not_to_recover:
             # The runs assume that pods which are not Ready now never recover. If the rollout gets
             # stuck even with their recovery, that run shows the real obstacle.
             best = replace(rollout, recovery=Recovery.FULL).simulate()
@@ -107,7 +110,7 @@ class RolloutAnalysis(Record, dict=True):
     def stored(self) -> Rollable | None:
         """The workload before the change; None if the change creates it."""
         item = as_rollable(self.worst.world.initial.store.workloads.get(self.worst.owner))
-        return item and self.stuck.item.as_before(item)
+        return item and self.stuck.item.comparable_stored_version(item)
 
     @property
     def scheduler(self) -> Scheduler:
@@ -134,19 +137,23 @@ class RolloutAnalysis(Record, dict=True):
     @cached_property
     def run_with_undo(self) -> RolloutRun:
         """`run`, with the simulated result of a rollback if the rollout gets stuck."""
-        if not self.stuck.run.outcome.stops or self.worst.doubted_pods or self.run.is_refused:
+        if (
+            not self.stuck.run.outcome.may_not_finish
+            or self.worst.pods_assumed_not_to_recover
+            or self.run.is_refused
+        ):
             return self.run
         return replace(self.run, undo=self.stuck.simulate_undo(self.stored or self.stuck.item))
 
     @property
-    def has_both_ends(self) -> bool:
+    def differs_between_runs(self) -> bool:
         """Whether the rollout gets stuck in one run, and completes in another."""
         return self.worst.succeeds != self.best.succeeds and not self.run.not_modelled
 
     @property
     def outcome(self) -> RolloutOutcome:
         """The outcome over all runs."""
-        if self.run.outcome is RolloutOutcome.DEADLOCK and self.has_both_ends:
+        if self.run.outcome is RolloutOutcome.DEADLOCK and self.differs_between_runs:
             return RolloutOutcome.AT_RISK
         return self.run.outcome
 
@@ -208,7 +215,7 @@ class RolloutAnalysis(Record, dict=True):
     def assumptions(self) -> tuple[str, ...]:
         """Clauses on the assumptions that could change the outcome."""
         clauses = list(deciding_assumptions(self.worst, self.outcome))
-        clauses += assumptions_on([self.admitted_pod], assumed=True)
+        clauses += describe_additions([self.admitted_pod], assumed=True)
         if ignored_fields := self.scheduler.unknown_fields(self.stuck.cluster.view(self.stuck.pod)):
             clauses.append(ignored_fields_sentence(self.scheduler.name, ignored_fields))
         return tuple(clauses)
@@ -230,7 +237,7 @@ class RolloutAnalysis(Record, dict=True):
     @property
     def predicted_seconds(self) -> Seconds:
         """The time until the last new pod is Ready; 0 if a long grace period would inflate it."""
-        if any(assumption_on_grace(self.worst)):
+        if any(assumption_on_grace_period(self.worst)):
             return 0
         events = (e for e in self.worst.own_events if e.workload == self.worst.owner)
         return max((event.at for event in events if event.code == "ready"), default=0)
@@ -249,7 +256,7 @@ class RolloutAnalysis(Record, dict=True):
         if seconds := self.predicted_seconds:
             clause += f" in about {format_rounded(seconds)}"
             if self._waits_for_probes:
-                clause += f" {self.worst.world.timing.assumed_start}"
+                clause += f" {self.worst.world.timing.start_time_caveat}"
         for effect in effects:
             if effect.owner == self.worst.owner and effect.expected:
                 clause += f", {ready_clause(effect)}"
@@ -266,11 +273,11 @@ def ready_clause(effect: Effect) -> str:
 def _add_doubts(worst: SimulatedRollout, best: SimulatedRollout) -> None:
     """Mark the worst run as not checked, if its outcome depends on something unknown."""
     if worst.succeeds:
-        doubt_new_pods(worst.world, [worst.rollout.owner])
+        mark_uncertain_new_pods(worst.world, [worst.rollout.owner])
     # If the runs differ, the answer is "at risk" anyway, so these simulations are not needed.
     if worst.succeeds == best.succeeds:
-        worst.doubt_taint_evictions()
-        worst.doubt_undecided_pods()
+        worst.check_taint_evictions()
+        worst.check_undecided_pods()
 
 
 def has_invalid_template(item: Rollable) -> bool:

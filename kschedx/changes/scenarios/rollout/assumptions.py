@@ -17,7 +17,7 @@ from kschedx.model.api.workloads.rollable import Rollable, as_rollable
 from kschedx.model.cluster.clock import format_duration, grace_period
 from kschedx.model.cluster.daemon_pods import pin_to_node
 from kschedx.model.cluster.ownership import Owner
-from kschedx.replay.simulate.autoscaler import cluster_now
+from kschedx.replay.simulate.autoscaler import current_cluster_view
 from kschedx.replay.simulate.change import waits_for_deletion
 from kschedx.replay.simulate.controllers.facts import Basis
 from kschedx.replay.simulate.live_pod import LivePod
@@ -46,7 +46,7 @@ def deciding_assumptions(simulated: SimulatedRollout, outcome: RolloutOutcome) -
         yield from controller.stated_assumptions()
     if not outcome.finding:
         yield from controller.update_assumptions()
-    if outcome.stops and not _stops_in_any_order(simulated):
+    if outcome.may_not_finish and not _stops_in_any_order(simulated):
         yield from _assumption_on_order(simulated)
     if simulated.rollout.never_ready:
         yield NEVER_READY
@@ -55,7 +55,7 @@ def deciding_assumptions(simulated: SimulatedRollout, outcome: RolloutOutcome) -
         yield from _assumptions_on_batch_scheduler(name, simulated)
 
 
-def plain_assumptions(simulated: SimulatedRollout) -> Iterator[str]:
+def general_assumptions(simulated: SimulatedRollout) -> Iterator[str]:
     """Yield what is assumed of the controller and of the change, whatever the outcome is."""
     rollout = simulated.rollout
     stored_workloads = simulated.world.initial.store.workloads
@@ -76,7 +76,7 @@ def plain_assumptions(simulated: SimulatedRollout) -> Iterator[str]:
                     "as its strategy OnDelete requires"
                 )
 
-    yield from assumption_on_grace(simulated)
+    yield from assumption_on_grace_period(simulated)
     if before := as_rollable(stored_workloads.get(rollout.owner)):
         yield from _assumptions_on_change(before, simulated.item)
     yield from simulated.controller.update_assumptions()
@@ -101,14 +101,14 @@ def _stops_in_any_order(simulated: SimulatedRollout) -> bool:
     world = simulated.world
     if not world.initial.store.pods_of_workload(simulated.owner):
         return True
-    if any(live.ready for live in simulated.new):
+    if any(live.ready for live in simulated.new_pods):
         return False
     stuck_pod = simulated.stuck_pod
     if stuck_pod is None:
         return any(simulated.refusals)  # the API server would refuse the pod for any node
     if stuck_pod.node:
-        return stuck_pod.uid in world.cannot_start and stuck_pod in simulated.new
-    old_pods = [live for live in simulated.old if live.node]
+        return stuck_pod.uid in world.cannot_start and stuck_pod in simulated.new_pods
+    old_pods = [live for live in simulated.old_pods if live.node]
     if len(old_pods) > _MAX_REPLAYED_NODES or not world.scheduler.serves(stuck_pod.view):
         return False
     return not any(_fits_node_of_old_pod(stuck_pod, old, simulated) for old in old_pods)
@@ -119,7 +119,7 @@ def _fits_node_of_old_pod(stuck: LivePod, old: LivePod, simulated: SimulatedRoll
     world = simulated.world
     pod = stuck.view.pod
     spec = replace(pod.spec, affinity=pin_to_node(old.node, pod.spec.affinity))
-    cluster = cluster_now(world)
+    cluster = current_cluster_view(world)
     if not simulated.item.needs_spare_capacity:
         # Without maxSurge, the old pod stops before the new one is created.
         cluster = cluster.without_pods([old.key])
@@ -137,19 +137,19 @@ def _assumptions_on_pods(simulated: SimulatedRollout) -> Iterator[str]:
             verb = inflect(len(unready), "is", "are")
             yield f"its pods become Ready, although {join_few_names(unready)} {verb} not Ready now"
         return
-    if unstopped := [live.key for live in simulated.unstopped_obstacles()]:
+    if unstopped := [live.key for live in simulated.blocking_stuck_pods()]:
         yield f"{join_few_names(unstopped)} never {inflect(len(unstopped), 'stops', 'stop')}"
     failing_at_start = world.initial.unready.failing
     still_failing = [
         live.key for live in simulated.not_ready if failing_at_start.get(live.key) == live
     ]
-    # With `doubted_pods`, the answer names these pods as the cause.
-    if still_failing and not simulated.doubted_pods:
+    # With `pods_assumed_not_to_recover`, the answer names these pods as the cause.
+    if still_failing and not simulated.pods_assumed_not_to_recover:
         verb = inflect(len(still_failing), "stays", "stay")
         yield f"{join_few_names(still_failing)} {verb} not Ready"
 
 
-def assumption_on_grace(simulated: SimulatedRollout) -> Iterator[str]:
+def assumption_on_grace_period(simulated: SimulatedRollout) -> Iterator[str]:
     """Yield that pods use their whole grace period, if a long one inflates the rollout's time."""
     stopped = (event.pod.pod for event in simulated.events if event.code == "stopped")
     grace = max(map(grace_period, stopped), default=0)

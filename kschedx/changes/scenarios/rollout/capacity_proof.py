@@ -28,7 +28,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget, ResourceQuota
 from kschedx.model.api.scheduling import PREEMPT_NEVER
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.cluster.attachments import disks_of
+from kschedx.model.cluster.attachments import single_node_volumes_of
 from kschedx.model.cluster.budgets import budget_health
 from kschedx.model.cluster.clock import grace_period
 from kschedx.model.cluster.majority import lacks_majority
@@ -135,14 +135,16 @@ class CapacityProof:
             or why_not_simulated(item)
         ):
             return False
-        if any(self._refusals.of(item, self._admission)) or self._actors.doubt(owner):
+        if any(self._refusals.for_workload(item, self._admission)) or self._actors.doubt(owner):
             return False  # the API server or another component may interfere with the new pods
         if not self._is_admitted_like_old_pods(item, pods):
             return False
         by_node: dict[str, list[PodView]] = {}
         for live in pods:
             by_node.setdefault(live.node, []).append(live.view)
-        disks = (disk for live in pods for disk in disks_of(live.pod, self._state.snapshot))
+        disks = (
+            disk for live in pods for disk in single_node_volumes_of(live.pod, self._state.snapshot)
+        )
         if next(disks, None) is not None:
             return False  # a replacement may have to wait until its volume is detached
         competitors = [other for other in self._competitors if other.workload != owner]
@@ -169,7 +171,7 @@ class CapacityProof:
         budgets = self._state.snapshot.all(PodDisruptionBudget)
         needed = 1
         if pods:
-            for key in self._state.budgets.of(pods[0].pod):
+            for key in self._state.budgets.covering(pods[0].pod):
                 needed = max(needed, budget_health(budgets[key].spec, 0, len(pods)).desired)
         available = len(pods) - unavailable
         return (

@@ -17,15 +17,15 @@ from kschedx.model.api.quantity import canonical_quantity
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.api.workloads.workload import (
-    CHANGED_FIELDS,
+    CHANGED_FIELDS_ANNOTATION,
     RESTART_ANNOTATION,
     REVISION_LABEL,
     Scalable,
 )
 from kschedx.model.cluster.ownership import is_part_of_workload, pods_of
 from kschedx.model.cluster.revisions import revisions_of, with_restart_annotation
-from kschedx.model.cluster.workload_progress import outdated
-from kschedx.model.snapshot.admission.unread_fields import as_written
+from kschedx.model.cluster.workload_progress import outdated_pod_keys
+from kschedx.model.snapshot.admission.unread_fields import without_added_annotations
 from kschedx.model.snapshot.kinds import ROLLED_OUT
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -63,7 +63,7 @@ def is_under_way(item: Rollable, snapshot: Snapshot) -> bool:
         if stateful_set and _is_replacing_pods(stateful_set, snapshot):
             return True
     has_old_revision = len(revisions_of(item, snapshot)) > 1
-    if has_old_revision and outdated(item, pods_of(snapshot, item), snapshot):
+    if has_old_revision and outdated_pod_keys(item, pods_of(snapshot, item), snapshot):
         return True
     if item.uses_replica_sets:
         # A Deployment's count of updated pods is also low while it scales up, so it proves nothing.
@@ -222,10 +222,11 @@ def _template_differences(old: PodTemplate, new: PodTemplate) -> Iterator[str]:
     spec_with_old_containers = replace(new.spec, containers=old.spec.containers)
     if new_annotations.get(RESTART_ANNOTATION) and not old_annotations.get(RESTART_ANNOTATION):
         yield RESTARTED
-    elif field_names := new_annotations.get(CHANGED_FIELDS):
+    elif field_names := new_annotations.get(CHANGED_FIELDS_ANNOTATION):
         # kschedx drops fields that scheduling ignores, such as `env`, and only notes their names.
         yield f"{field_names} changed"
     elif (
-        spec_with_old_containers != old.spec or as_written(new).metadata != as_written(old).metadata
+        spec_with_old_containers != old.spec
+        or without_added_annotations(new).metadata != without_added_annotations(old).metadata
     ):
         yield "template changed"

@@ -14,9 +14,9 @@ from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.changes.scenarios.pending_pod import (
     evidence_with_autoscaler,
     pending_summary,
-    with_old_pods,
+    with_rollout_deadlock,
 )
-from kschedx.changes.scenarios.pods import name_pods, state_on_node, why_not_removed
+from kschedx.changes.scenarios.pods import describe_unready_pod, name_pods, why_not_removed
 from kschedx.changes.scenarios.rollout.description import format_requests
 from kschedx.changes.scenarios.rollout.report import Competitor, KeyEvent, NewPod, RolloutRun
 from kschedx.changes.scenarios.summary import Summary
@@ -56,22 +56,22 @@ class PodNames(Record):
             # A StatefulSet gives a replacement the name of the old pod.
             is_replacement = namesake_at_start is not None and not existed
             return f"the new {live.pod.name}" if is_replacement else f"pod {live.pod.name}"
-        has_new_revision = live in rollout.new
-        if not existed or (has_new_revision and rollout.old):
+        has_new_revision = live in rollout.new_pods
+        if not existed or (has_new_revision and rollout.old_pods):
             return "the new pod"
         if live.node and not has_new_revision:
             return f"the old pod on {live.node}"
         return f"pod {live.pod.name}"
 
-    def has_name(self, live: LivePod) -> bool:
+    def has_known_name(self, live: LivePod) -> bool:
         """Return whether the user knows the pod's name: it has an ordinal, or exists already."""
-        return self.rollout.item.has_ordinals or self.rollout.world.initial.has(live)
+        return self.rollout.item.has_ordinals or self.rollout.world.initial.has_pod(live)
 
-    def old(self, live: LivePod) -> str:
+    def name_old_pod(self, live: LivePod) -> str:
         """Name a pod that the rollout has deleted."""
         return live.pod.name if self.rollout.item.has_ordinals else "an old pod"
 
-    def other(self, key: str) -> str:
+    def name_other_pod(self, key: str) -> str:
         """Name a pod of another workload."""
         world = self.rollout.world
         namespace = self.rollout.owner.namespace
@@ -98,7 +98,7 @@ class DeadlockCause(Record, dict=True):
 
     def summary(self) -> Summary:
         """Return why the rollout gets stuck, and how its update strategy contributes to that."""
-        if self.rollout.doubted_pods:
+        if self.rollout.pods_assumed_not_to_recover:
             return self._explain_unready_pods()
         summary = self._explain_cause()
         mentions_strategy = any(row.label is Label.STRATEGY for row in summary.rows)
@@ -130,7 +130,7 @@ class DeadlockCause(Record, dict=True):
             if where := self._describe_progress(live, summary.cause):
                 return replace(summary, symptom=where)
         # The symptom "the new pod stays Pending" would add nothing to the cause.
-        return summary if self._names.has_name(live) else replace(summary, symptom="")
+        return summary if self._names.has_known_name(live) else replace(summary, symptom="")
 
     def _explain_pod_on_node(self, live: LivePod) -> Summary:
         """Explain a pod that has a node, but does not stop, start or become Ready."""
@@ -142,14 +142,14 @@ class DeadlockCause(Record, dict=True):
             return Summary(obstacle.clause, symptom=f"{name} {obstacle.predicate}")
         if volumes := self.rollout.blocking_volumes(live):
             return self._explain_attached_volume(live, volumes[0])
-        why = Row(Label.WHY, f"it {state_on_node(live, world)}")
+        why = Row(Label.WHY, f"it {describe_unready_pod(live, world)}")
         return Summary(f"{name} does not become Ready", (why,))
 
     def _explain_unready_pods(self) -> Summary:
         """Explain a rollout that completes only if its pods that are not Ready recover."""
-        pods = self.rollout.doubted_pods
+        pods = self.rollout.pods_assumed_not_to_recover
         world = self.rollout.world
-        just_started = world.initial.unready.young
+        just_started = world.initial.unready.just_started
         # A pod that really fails is a better example than one that has only just started.
         example = min(pods, key=lambda live: live.key in just_started)
         subject = inflect(len(pods), f"pod {example.pod.name} is", f"{len(pods)} of its pods are")
@@ -157,7 +157,7 @@ class DeadlockCause(Record, dict=True):
             why = f"pod {example.pod.name} has just started, and no pod of its revision is Ready"
             rows = Row(Label.WHY, why), Row(Label.UNSURE, "it is stuck only if that lasts")
             return Summary(f"{subject} not Ready yet", rows)
-        why = f"pod {example.pod.name} {state_on_node(example, world)}"
+        why = f"pod {example.pod.name} {describe_unready_pod(example, world)}"
         doubt = "it is stuck only if the new pods do not become Ready either"
         return Summary(f"{subject} not Ready now", (Row(Label.WHY, why), Row(Label.UNSURE, doubt)))
 
@@ -166,7 +166,7 @@ class DeadlockCause(Record, dict=True):
         world = self.rollout.world
         evidence = evidence_with_autoscaler(world, live)
         if self._may_lack_only_surge_room(live):
-            evidence = with_old_pods(evidence, world)
+            evidence = with_rollout_deadlock(evidence, world)
         summary = pending_summary(evidence, self._names.name_own_pod(live), world.initial.cluster)
         # An old pod that never goes away may be holding the room.
         terminating = next((pod for pod in self.rollout.not_ready if pod.terminating), None)
@@ -180,12 +180,14 @@ class DeadlockCause(Record, dict=True):
         rollout = self.rollout
         if rollout.item.one_per_node:
             return rollout.item.needs_spare_capacity
-        if any(new.node for new in rollout.new) or not all(old.active for old in rollout.old):
+        if any(new.node for new in rollout.new_pods) or not all(
+            old.active for old in rollout.old_pods
+        ):
             return False
         # One larger pod may fit in place of all old ones, although the other replicas would not.
         has_grown = any(
             amount > old.view.requests.get(resource, 0)
-            for old in rollout.old
+            for old in rollout.old_pods
             for resource, amount in live.view.requests.items()
         )
         return self.run.wanted == 1 or not has_grown
@@ -193,9 +195,10 @@ class DeadlockCause(Record, dict=True):
     def _explain_attached_volume(self, live: LivePod, volume: AttachedElsewhere) -> Summary:
         """Explain a pod that cannot start because its volume is attached to another node."""
         claim = relative_name(volume.claim, self.rollout.owner.namespace)
-        old_keys = {pod.key for pod in self.rollout.old}
+        old_keys = {pod.key for pod in self.rollout.old_pods}
         users = (
-            "the old pod" if key in old_keys else self._names.other(key) for key in volume.pods
+            "the old pod" if key in old_keys else self._names.name_other_pod(key)
+            for key in volume.pods
         )
         rows = [Row(Label.NEEDS, f"the volume of claim {claim} on {live.node}")]
         if names := join_few_names(list(dict.fromkeys(users))):
@@ -216,11 +219,11 @@ class DeadlockCause(Record, dict=True):
     def _explain_taken_room(self, live: LivePod) -> Summary:
         """Explain a pod that stays Pending because competitors take the room of an old pod."""
         competitor, *further_competitors = self._blocking_competitors
-        name = self._names.other(competitor.pod)
+        name = self._names.name_other_pod(competitor.pod)
         rows = [Row(Label.NEEDS, format_requests(live.view.requests))]
         if self.new_pod is not None:
             # The competitor is hypothetical: it would have to be created at the wrong moment.
-            old_pod = self._names.old(self._pod_that_made_room(competitor) or live)
+            old_pod = self._names.name_old_pod(self._pod_that_made_room(competitor) or live)
             rows += [
                 Row(Label.WHY, f"{name} needs {competitor.takes}, and fits no node now"),
                 Row(
@@ -262,8 +265,8 @@ class DeadlockCause(Record, dict=True):
             if not nodes or (len(nodes) == 1 and nodes[0] in cause):
                 return ""
             return f"it stops at {join_few_names(nodes)}"
-        placed_count = sum(new.active and bool(new.node) for new in rollout.new)
-        if not placed_count or live not in rollout.new or self._names.has_name(live):
+        placed_count = sum(new.active and bool(new.node) for new in rollout.new_pods)
+        if not placed_count or live not in rollout.new_pods or self._names.has_known_name(live):
             return ""
         noun = "new pods" if self.run.end_state.replaces_pods else "pods"
         return f"only {placed_count} of its {noun} {inflect(placed_count, 'fits', 'fit')}"
@@ -287,7 +290,7 @@ class DeadlockCause(Record, dict=True):
         rollout = self.rollout
         item = self.rollout.item
         stuck_pod = self.rollout.stuck_pod
-        old_count = sum(live.active and live != stuck_pod for live in rollout.old)
+        old_count = sum(live.active and live != stuck_pod for live in rollout.old_pods)
         step = self.run.strategy_step
         limits = item.replica_limits
         needs_room = self._new_pod_needs_room()
@@ -311,7 +314,9 @@ class DeadlockCause(Record, dict=True):
         elif limits is not None and limits.max_unavailable and needs_room:
             yield max_unavailable_row(limits.max_unavailable)
         elif item.surge_pods and needs_room:
-            yield Row(Label.STRATEGY, f"{item.why_none_unavailable}, so no old pod stops first")
+            yield Row(
+                Label.STRATEGY, f"{item.why_no_pod_may_be_unavailable}, so no old pod stops first"
+            )
 
     def _new_pod_needs_room(self) -> bool:
         """Return whether a new pod lacks what an old pod may hold: a node, a volume or quota."""
@@ -321,7 +326,7 @@ class DeadlockCause(Record, dict=True):
         lacks_node_or_volume = stuck_pod is not None and (
             not stuck_pod.node or any(rollout.blocking_volumes(stuck_pod))
         )
-        if stuck_pod in rollout.new and lacks_node_or_volume:
+        if stuck_pod in rollout.new_pods and lacks_node_or_volume:
             return True
         return any(
             isinstance(refusal, QuotaRefusal) and refusal.need and refusal.resource != REPLICA_SETS
@@ -367,15 +372,15 @@ class DeadlockCause(Record, dict=True):
         is_of_workload = event.workload == self.rollout.owner
         match event.code:
             case "deleted" if is_of_workload and event.node:
-                return f"{self._names.old(live)} is deleted on {event.node}"
+                return f"{self._names.name_old_pod(live)} is deleted on {event.node}"
             case "stopped" if is_of_workload:
                 requests = live.view.requests
                 frees = f" and frees {format_requests(requests)}" if any(requests.values()) else ""
-                return f"{self._names.old(live)} stops on {event.node}{frees}"
+                return f"{self._names.name_old_pod(live)} stops on {event.node}{frees}"
             case "bound" if any(
                 live.key == competitor.pod for competitor in self._blocking_competitors
             ):
-                return f"{self._names.other(live.key)} takes that room"
+                return f"{self._names.name_other_pod(live.key)} takes that room"
             case "unschedulable" if (live.key, live.uid) == (stuck.key, stuck.uid):
                 return f"{self._names.name_own_pod(live)} stays Pending"
         return ""

@@ -21,8 +21,8 @@ from kschedx.changes.scenarios.rollout.report import (
     Wait,
 )
 from kschedx.changes.scenarios.summary import victims_of
-from kschedx.diagnosis.explain.autoscaling.simulated import not_checked_in, why_no_node
-from kschedx.model.api.quantity import CPU, MEMORY, show
+from kschedx.diagnosis.explain.autoscaling.simulated import describe_not_checked, why_no_new_node
+from kschedx.model.api.quantity import CPU, MEMORY, show_amount
 from kschedx.model.cluster.accounting import Amounts
 from kschedx.model.cluster.clock import Seconds, format_roughly, format_time
 from kschedx.model.cluster.names import relative_name
@@ -71,7 +71,7 @@ def describe(rollout: SimulatedRollout) -> RolloutRun:
 
 
 def _classify_outcome(rollout: SimulatedRollout, end_state: Outcome) -> RolloutOutcome:
-    if rollout.too_little_room is not None:
+    if rollout.capacity_if_too_small is not None:
         # Not all pods were simulated, but even empty nodes would not hold them.
         return RolloutOutcome.DEADLOCK
     if rollout.world.not_checked or not rollout.world.settled or rollout.unsimulated_pods:
@@ -118,10 +118,16 @@ def displaced_pods(rollout: SimulatedRollout) -> tuple[str, ...]:
     changed_workloads = set(map(Owner.of, rollout.rollout.first_changes))
 
     def is_displaced(live: LivePod) -> bool:
-        # `anyway` has the pods that would be preempted even without the rollout.
-        if live.owner is None or live in rollout.pods or rollout.anyway.has(live):
+        # `unrelated_preemptions` has the pods that would be preempted even without the rollout.
+        if (
+            live.owner is None
+            or live in rollout.pods
+            or rollout.unrelated_preemptions.involves(live)
+        ):
             return False
-        replaces_victim = live.owner in owners_of_victims and not rollout.world.initial.has(live)
+        replaces_victim = live.owner in owners_of_victims and not rollout.world.initial.has_pod(
+            live
+        )
         return replaces_victim or rollout.world.store.workload_of(live) in changed_workloads
 
     waiting = filter(None, map(rollout.world.store.pods.get, rollout.world.cluster.waiting))
@@ -132,7 +138,9 @@ def format_requests(requests: Amounts) -> str:
     """Format requests, such as "3 cpu, 2Gi memory", or "no resources" if there are none."""
     names = [name for name in (CPU, MEMORY) if requests.get(name)]
     names += sorted(name for name in requests if name not in (CPU, MEMORY) and requests[name])
-    return ", ".join(f"{show(name, requests[name])} {name}" for name in names) or "no resources"
+    return (
+        ", ".join(f"{show_amount(name, requests[name])} {name}" for name in names) or "no resources"
+    )
 
 
 class _Description:
@@ -154,17 +162,17 @@ class _Description:
         rollout = self.rollout
         end_state = workload_outcome(self.rollout, self.world.initial)
         outcome = _classify_outcome(rollout, end_state)
-        is_stuck = outcome.stops and not rollout.complete
+        is_stuck = outcome.may_not_finish and not rollout.complete
         completes = outcome is RolloutOutcome.COMPLETES
         # The duration of a complete rollout ends with the last event of the workload's own pods.
         timed_events = filter(self._is_of_workload, self.events) if completes else self.events
         notes = [self._deadline_note()]
         if is_stuck:
-            notes.append(why_no_node(self.world, rollout.not_ready))
+            notes.append(why_no_new_node(self.world, rollout.not_ready))
         return RolloutRun(
             outcome=outcome,
             end_state=end_state,
-            old=len(rollout.old),
+            old=len(rollout.old_pods),
             seconds=max((event.at for event in timed_events), default=0),
             stuck=tuple(live.key for live in rollout.not_ready),
             reason=self._reason() if is_stuck else rollout.held_by,
@@ -172,15 +180,15 @@ class _Description:
             waits=tuple(self._waits()) if is_stuck else (),
             evicted=victims_of(rollout.own_events),
             timeline=tuple(self._timeline()),
-            remaining={live.key: live.node for live in rollout.old},
+            remaining={live.key: live.node for live in rollout.old_pods},
             room_holders=tuple(self._largest_pod_in_the_way()) if is_stuck else (),
-            unchanged=rollout.controller.unchanged_pods(),
+            unchanged=rollout.controller.count_unchanged_pods(),
             strategy_step=rollout.controller.strategy_step(),
             is_partly_simulated=bool(rollout.unsimulated_pods),
             refusals=tuple(rollout.refusals) if is_stuck else (),
             notes=tuple(filter(None, notes)),
             not_checked=tuple(
-                f"{key}: {why}" for key, why in sorted(not_checked_in(self.world).items())
+                f"{key}: {why}" for key, why in sorted(describe_not_checked(self.world).items())
             ),
         )
 
@@ -291,12 +299,12 @@ class _Description:
     def _reason(self) -> str:
         """Return a clause on why the rollout does not complete, or could not be checked."""
         rollout = self.rollout
-        if rollout.too_little_room is not None:
-            return too_little_room_clause(rollout.too_little_room, rollout.wanted)
+        if rollout.capacity_if_too_small is not None:
+            return too_little_room_clause(rollout.capacity_if_too_small, rollout.wanted)
         if not rollout.world.settled:
             return "the simulation never settles: the same events repeat"
         if self.world.not_checked:
-            key, why = min(not_checked_in(self.world).items())
+            key, why = min(describe_not_checked(self.world).items())
             return f"{self._name(key)} could not be decided: {why}"
         if rollout.unsimulated_pods:
             return f"only {len(rollout.pods)} of its {rollout.wanted} pods were simulated"
@@ -341,7 +349,9 @@ class _Description:
             yield self._wait_of_pod(live)
         first_name = self._name(stuck_pods[0].key)
         item = self.rollout.item
-        old_names = [self._name(live.key) for live in self.rollout.old if live != stuck_pods[0]]
+        old_names = [
+            self._name(live.key) for live in self.rollout.old_pods if live != stuck_pods[0]
+        ]
         if old_names:
             yield Wait(
                 tuple(sorted(old_names, reverse=True)),

@@ -43,7 +43,7 @@ class Hold(SchedulingPolicy):
         if _has_old_revision(world, live):
             world.record("not-woken", live)
         else:
-            world.wake(live)  # retry the pending pods, as the real scheduler does
+            world.retry_pending_pods(live)  # retry the pending pods, as the real scheduler does
 
 
 class Reserve(SchedulingPolicy):
@@ -59,7 +59,7 @@ class Reserve(SchedulingPolicy):
             placeholder = world.cluster.view(replace(pod, status=status))
             world.cluster = world.cluster.with_reservation(_reservation_key(live), placeholder)
             world.record("reserved", live)
-        world.wake(live)
+        world.retry_pending_pods(live)
 
     def on_assumed(self, world: World, live: LivePod) -> None:
         # The replacement has the old pod's name. Once it has a node, the reservation ends.
@@ -76,7 +76,7 @@ def compare_policies(stuck: StuckRollout, outcome: RolloutOutcome) -> tuple[Poli
 
     `outcome` is the one under the real scheduler, over all orders of events.
     """
-    results = [PolicyOutcome("today", outcome, stuck.run.ending)]
+    results = [PolicyOutcome("today", outcome, stuck.run.how_it_ends)]
     item = stuck.item
     # An operator's resource or a LeaderWorkerSet only runs its pods through StatefulSets.
     is_stateful_set = item.has_ordinals and not (item.members or item.name_label)
@@ -87,5 +87,5 @@ def compare_policies(stuck: StuckRollout, outcome: RolloutOutcome) -> tuple[Poli
         run = stuck.with_policy(policy).run
         # One stuck run cannot tell a deadlock from a risk, so the real outcome is kept.
         policy_outcome = outcome if run.outcome is RolloutOutcome.DEADLOCK else run.outcome
-        results.append(PolicyOutcome(policy.name, policy_outcome, run.ending))
+        results.append(PolicyOutcome(policy.name, policy_outcome, run.how_it_ends))
     return tuple(results)

@@ -39,7 +39,7 @@ class RolloutOutcome(StrEnum):
         return self in (RolloutOutcome.DEADLOCK, RolloutOutcome.AT_RISK)
 
     @property
-    def stops(self) -> bool:
+    def may_not_finish(self) -> bool:
         """Whether the rollout gets stuck, may get stuck, or could not be checked."""
         return self not in (RolloutOutcome.HELD, RolloutOutcome.COMPLETES)
 
@@ -225,8 +225,12 @@ class RolloutRun(Record):
 
     @property
     def deadlock_point(self) -> str:
-        """The words after "would deadlock": `where`, and whether the workload is then down."""
-        return f"{self.where}, with no Ready pod" if self.deadlocks_without_pods else self.where
+        """The words after "would deadlock": `where_it_stops`, and whether no pod is then Ready."""
+        return (
+            f"{self.where_it_stops}, with no Ready pod"
+            if self.deadlocks_without_pods
+            else self.where_it_stops
+        )
 
     @property
     def deadlocks_without_pods(self) -> bool:
@@ -234,7 +238,7 @@ class RolloutRun(Record):
         return bool(self.end_state.ready_before and self.wanted and not self.end_state.ready_after)
 
     @property
-    def where(self) -> str:
+    def where_it_stops(self) -> str:
         """The end of "would deadlock", such as " at its first pod"; empty for a single pod."""
         if self.is_partly_simulated:
             return ""
@@ -245,9 +249,9 @@ class RolloutRun(Record):
         return " at its first pod" if self.steps > 1 else ""
 
     @property
-    def ending(self) -> str:
+    def how_it_ends(self) -> str:
         """The reason why the rollout does not complete, after its step if it is not on purpose."""
-        return self.step_and_reason if self.outcome.stops else self.reason
+        return self.step_and_reason if self.outcome.may_not_finish else self.reason
 
     @property
     def step_and_reason(self) -> str:

@@ -50,12 +50,12 @@ class StuckRollout(Record, dict=True):
         return _with_tested_blame(self.worst, run) if self.tests_blame else run
 
     @cached_property
-    def pending(self) -> Investigation | None:
+    def pending_investigation(self) -> Investigation | None:
         """The analysis of why a new pod stays Pending; None if no new pod does."""
         from kschedx.diagnosis.explain.investigation import investigate
 
         live = self.worst.stuck_pod
-        if live is None or live.node or live not in self.worst.new:
+        if live is None or live.node or live not in self.worst.new_pods:
             return None
         return investigate(evidence_with_autoscaler(self.worst.world, live))
 
@@ -154,7 +154,7 @@ class StuckRollout(Record, dict=True):
         reason = describe(rolled_back).reason
         # After the rollback, the "old" pods are those of the revision that got stuck.
         not_ready = rolled_back.not_ready
-        keeps_stuck_pod = bool(not_ready) and not_ready[0] in rolled_back.old
+        keeps_stuck_pod = bool(not_ready) and not_ready[0] in rolled_back.old_pods
         is_stuck_stateful_set = keeps_stuck_pod and old.has_ordinals
         if not is_stuck_stateful_set and self.worst.rollout.changes_other_objects(
             self.worst.result
@@ -176,7 +176,7 @@ class StuckRollout(Record, dict=True):
         """Simulate the abort that the controller starts after `seconds` without progress."""
         rollout = replace(self.worst.rollout, through_abort=True)
         aborted = rollout.simulate(self.worst.choices.repeat())
-        ready = sum(live.active and live.ready for live in aborted.old)
+        ready = sum(live.active and live.ready for live in aborted.old_pods)
         helps = ready >= aborted.wanted
         result = "all old pods run" if helps else f"only {ready} of {aborted.wanted} old pods run"
         message = (

@@ -10,16 +10,21 @@ from collections.abc import Iterable, Iterator
 
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import format_count, inflect, join_few_names
-from kschedx.changes.scenarios.margin import room_rows
+from kschedx.changes.scenarios.margin import remaining_room_rows
 from kschedx.changes.scenarios.pods import name_pods
 from kschedx.changes.scenarios.rollout.deadlock import DeadlockCause
 from kschedx.changes.scenarios.rollout.report import NewPod, RolloutOutcome, RolloutRun
-from kschedx.changes.scenarios.summary import ENDLESS, Summary, preemption_rows, undecided_summary
+from kschedx.changes.scenarios.summary import (
+    ENDLESS_SUMMARY,
+    Summary,
+    preemption_rows,
+    undecided_summary,
+)
 from kschedx.diagnosis.rows.effects import has_table
 from kschedx.diagnosis.rows.naming import Naming
-from kschedx.diagnosis.rows.outcomes import Dip, growth
+from kschedx.diagnosis.rows.outcomes import Dip, describe_added_nodes
 from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.daemon_pods import misspelled_selector
+from kschedx.model.cluster.daemon_pods import describe_misspelled_selector
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.replay.simulate.effect import Effect, harmed_effects
@@ -109,13 +114,13 @@ class RolloutSummarizer(Record, dict=True):
         """Yield rows on the room that is left after a change that adds pods or requests."""
         rollout = self.rollout
         old_pods = active_pods_of(rollout.owner, rollout.world.initial.store)
-        new_pods = [live for live in rollout.new if live.node]
+        new_pods = [live for live in rollout.new_pods if live.node]
         # Subtracting Counters keeps only the resources whose total has grown.
         grows = len(new_pods) > len(old_pods) or _total_requests(new_pods) - _total_requests(
             old_pods
         )
         if grows and not harmed_effects(self.effects):
-            yield from room_rows(rollout.world, new_pods[-1])
+            yield from remaining_room_rows(rollout.world, new_pods[-1])
 
     def _describe_serving_pods(self) -> Iterator[str]:
         """Yield a sentence on the pods that still serve while the rollout is stuck.
@@ -123,7 +128,7 @@ class RolloutSummarizer(Record, dict=True):
         Yield nothing if no old pod is Ready, or if the workload has lost Ready pods.
         """
         end_state = self.run.end_state
-        old_count = sum(live.active and live.ready for live in self.rollout.old)
+        old_count = sum(live.active and live.ready for live in self.rollout.old_pods)
         if not old_count or self._is_stuck_with_fewer_pods:
             return
         if old_count == end_state.ready_after:
@@ -165,7 +170,7 @@ class RolloutSummarizer(Record, dict=True):
 
     @property
     def _is_stuck_with_fewer_pods(self) -> bool:
-        return self.outcome.stops and self._own_effect.is_short
+        return self.outcome.may_not_finish and self._own_effect.ends_with_fewer_pods
 
     def _displacement_rows(self) -> Iterator[Row]:
         """Yield a row on the Pending pods of other workloads that the same change updates."""
@@ -193,8 +198,8 @@ class RolloutSummarizer(Record, dict=True):
         stuck_pod = self.rollout.stuck_pod
         yield from preemption_rows(self.run.end_state, self._naming)
         yield from self._displacement_rows()
-        is_pending = self.outcome.stops and stuck_pod is not None and not stuck_pod.node
-        has_old_pods = self.run.old > 1 or stuck_pod in rollout.old
+        is_pending = self.outcome.may_not_finish and stuck_pod is not None and not stuck_pod.node
+        has_old_pods = self.run.old > 1 or stuck_pod in rollout.old_pods
         if is_pending and has_old_pods and (risk := rollout.controller.risk_when_stuck()):
             yield Row(Label.HARM, risk)
 
@@ -202,7 +207,7 @@ class RolloutSummarizer(Record, dict=True):
         """Yield what the rollout needs, how it replaces pods, and what delays it."""
         step = self.run.strategy_step
         counts = event_counts(self.rollout)
-        if scale_up := growth(self.run.end_state):
+        if scale_up := describe_added_nodes(self.run.end_state):
             text = f"{scale_up}, and until then a pod is Pending"
             yield Row(Label.AUTOSCALER, text, is_replayed=True)
         if step is not None and step.name and step.peak_pods > self.run.wanted:
@@ -210,7 +215,7 @@ class RolloutSummarizer(Record, dict=True):
             yield Row(Label.STRATEGY, text, is_detail=not self.outcome.finding)
         if self.outcome is not RolloutOutcome.COMPLETES:
             return
-        if method := self.rollout.controller.method():
+        if method := self.rollout.controller.describe_replacement():
             yield Row(Label.STRATEGY, method)
         if in_place := counts["updated-in-place"]:
             pods = format_count(in_place, "pod")
@@ -230,7 +235,9 @@ class RolloutSummarizer(Record, dict=True):
         """Yield rows on what the outcome depends on, or on what may follow once a hold ends."""
         rollout = self.rollout
         # If the risk is a hypothetical pod, or pods that may not recover, the cause says so.
-        if self.outcome is RolloutOutcome.AT_RISK and not (self.new_pod or rollout.doubted_pods):
+        if self.outcome is RolloutOutcome.AT_RISK and not (
+            self.new_pod or rollout.pods_assumed_not_to_recover
+        ):
             condition = (
                 "if the autoscaler is slow" if self.replicas_drop else "in another order of events"
             )
@@ -239,7 +246,7 @@ class RolloutSummarizer(Record, dict=True):
             # A held rollout may not have created any pod yet, so ask admission about the next one.
             control_plane = rollout.rollout.control_plane
             admission = Admission(rollout.world.snapshot, control_plane.server)
-            refusal = next(iter(control_plane.refusals.of(rollout.item, admission)), None)
+            refusal = next(iter(control_plane.refusals.for_workload(rollout.item, admission)), None)
             if refusal is not None:
                 yield Row(Label.THEN, f"its new pods may be refused: {refusal.message}")
 
@@ -260,7 +267,7 @@ def not_checked_summary(rollout: SimulatedRollout, run: RolloutRun) -> Summary:
         doubt = f"it {result} in the simulation, but the real scheduler may decide otherwise"
         return Summary(cause, (Row(Label.UNSURE, doubt),))
     if not world.settled:
-        return ENDLESS
+        return ENDLESS_SUMMARY
     if world.not_checked:
         return undecided_summary(world, rollout.owner.namespace)
     cause = f"only {len(rollout.pods)} of its {rollout.wanted} pods were simulated"
@@ -280,5 +287,5 @@ def _touches_pods(rollout: SimulatedRollout) -> bool:
 
 def why_without_pods(rollout: SimulatedRollout) -> str:
     """Describe the typo in a nodeSelector that leaves a DaemonSet without pods; else return ""."""
-    typo = misspelled_selector(rollout.item, rollout.world.cluster)
+    typo = describe_misspelled_selector(rollout.item, rollout.world.cluster)
     return typo if typo and not _touches_pods(rollout) else ""

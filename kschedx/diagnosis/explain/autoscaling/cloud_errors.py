@@ -9,7 +9,7 @@ import re
 from typing import Final
 
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.model.cluster.events import Reported
+from kschedx.model.cluster.events import ReportedMessage
 
 _QUOTA_NAME: Final = lazy_compile(r"approved\s+([\w ]+?)\s+[Cc]ores\s+quota|Quota '(\w+)' exceeded")
 """Matches the name of an exceeded quota in the errors of Azure and of Google Cloud."""
@@ -22,19 +22,19 @@ _NEEDED_LIMIT: Final = lazy_compile(r"Cores\s+quota.*New\s+Limit\s+Required:\s+(
 """Matches the number in Azure's "New Limit Required: 352", if it is about a quota of cores."""
 
 
-def quota_name(failure: Reported | None) -> str:
+def quota_name(failure: ReportedMessage | None) -> str:
     """Return the name of the quota that a failed scale-up has exceeded; empty if it names none."""
     match = _QUOTA_NAME.search(failure.text) if failure is not None else None
     return (match[1] or match[2]) if match else ""
 
 
-def needed_limit(failure: Reported | None) -> str:
+def needed_limit(failure: ReportedMessage | None) -> str:
     """Return the number of vCPUs that Azure's quota must allow; empty if it is not reported."""
     match = _NEEDED_LIMIT.search(failure.text) if failure is not None else None
     return match[1] if match else ""
 
 
-def deciding_words(failure: Reported) -> str:
+def error_excerpt(failure: ReportedMessage) -> str:
     """Return the part of the message to quote: a quota's numbers, or else the usual excerpt."""
     match = _QUOTA_NUMBERS.search(" ".join(failure.text.split()))
     return match[0] if match else failure.quote

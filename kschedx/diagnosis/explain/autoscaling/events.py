@@ -2,8 +2,8 @@
 
 The *forecast* is what kschedx's model of Karpenter or Cluster Autoscaler would do for a Pending
 pod. The model may add a node while the real autoscaler reports that a quota is exceeded, or has
-added none for an hour. `with_events` weighs the two, and returns the report for the answer. An
-*obstacle* is a limit or a failure that stops a node group that would suit the pod.
+added none for an hour. `report_with_events` weighs the two, and returns the report for the answer.
+An *obstacle* is a limit or a failure that stops a node group that would suit the pod.
 
 Both autoscalers list one reason for each node group in an event, and most reasons do not name their
 group. So "1 max node group size reached" counts only if it cannot be about a group that the pod
@@ -17,18 +17,18 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
 from kschedx.base.words import join_names, noun_and_names
 from kschedx.diagnosis.explain.autoscaling.report import ScaleUpEvent, ScaleUpReport
-from kschedx.model.api.cluster_autoscaler import STATUS_MAP
+from kschedx.model.api.cluster_autoscaler import STATUS_CONFIG_MAP
 from kschedx.model.api.core import ConfigMap
 from kschedx.model.api.karpenter import NodeClaim, NodePool
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.clock import age_of, format_age, format_duration
 from kschedx.model.cluster.events import (
-    Reported,
+    ReportedMessage,
     events_of,
-    group_failures,
-    later_group_failures,
-    names_any,
+    later_node_group_failures,
+    names_any_group,
+    node_group_failures,
 )
 from kschedx.model.cluster.health import missing_machines
 from kschedx.model.cluster.needs import GIVE_UP_SECONDS, RETRY_SECONDS
@@ -96,7 +96,7 @@ _LABEL: Final = lazy_compile(r"incompatible requirements, key ([\w./-]+)")
 """Matches the label in which the requirements of the pod and of a NodePool conflict."""
 
 
-def with_events(
+def report_with_events(
     forecast: ScaleUp | None, target_pools: TargetPools, waited: int | None
 ) -> ScaleUpReport | None:
     """Return the forecast for a pod, corrected by the autoscaler's newest event and by the clock.
@@ -142,15 +142,15 @@ def with_events(
 
 
 def _message_to_quote(
-    report: ScaleUpReport, events: Sequence[Reported], cluster: ClusterView
-) -> Reported | None:
+    report: ScaleUpReport, events: Sequence[ReportedMessage], cluster: ClusterView
+) -> ReportedMessage | None:
     """Return the message that the answer should quote; None if there is none.
 
     This is the report's own event, or else the error that has put a suitable node group of Cluster
     Autoscaler into backoff. `events` are the autoscaler's events on the pod.
     """
     if report.event is not None:
-        return report.event.report
+        return report.event.event_to_quote
     if not report.retries or report.autoscaler != CLUSTER_AUTOSCALER:
         return None
     group_names = {group.name for group in report.forecast.suitable_groups}
@@ -158,8 +158,8 @@ def _message_to_quote(
     # In a saved snapshot, an event lacks the name of its group, so also match it by its quota.
     failures = [
         failure
-        for failure in group_failures(cluster.snapshot)
-        if names_any(failure, group_names) or quota_figures(failure.text) in quota_errors
+        for failure in node_group_failures(cluster.snapshot)
+        if names_any_group(failure, group_names) or quota_figures(failure.text) in quota_errors
     ]
     failures += [event for event in events if event.reason in _FAILURE_REASONS]
     recent = (failure for failure in failures if not failure.is_stale(cluster.calendar))
@@ -170,20 +170,23 @@ def _message_to_quote(
     return next(iter(quota_errors.values()), quotable)
 
 
-def _exceeded_quotas(forecast: ScaleUp, cluster: ClusterView) -> Iterator[Reported]:
+def _exceeded_quotas(forecast: ScaleUp, cluster: ClusterView) -> Iterator[ReportedMessage]:
     """Yield the errors in the autoscaler's status that name a quota. They outlast the events."""
     status_maps = (
-        item for item in cluster.snapshot.all(ConfigMap).values() if item.name == STATUS_MAP
+        item for item in cluster.snapshot.all(ConfigMap).values() if item.name == STATUS_CONFIG_MAP
     )
     source = next((Origin.of(item, "data.status") for item in status_maps), None)
     for group in forecast.suitable_groups:
         error = group.scale_up.backoff_info
         if quota_figures(error.error_message):
-            yield Reported.of(error.error_code, error.error_message, source)
+            yield ReportedMessage.of(error.error_code, error.error_message, source)
 
 
 def _weigh_forecast_and_events(
-    forecast: ScaleUp | None, events: Sequence[Reported], target_pools: TargetPools, waited: int
+    forecast: ScaleUp | None,
+    events: Sequence[ReportedMessage],
+    target_pools: TargetPools,
+    waited: int,
 ) -> ScaleUpReport:
     """Return a report that rests on the forecast or on an event, whichever says more.
 
@@ -199,8 +202,8 @@ def _weigh_forecast_and_events(
         event = _as_failure_if_repeated(event, announcements, cluster)
 
     if author == CLUSTER_AUTOSCALER and _may_mean_other_pools(event, forecast, target_pools):
-        # `reported` means that the autoscaler's status was read, which settles the question.
-        if forecast is not None and forecast.reported and forecast.autoscaler == author:
+        # `knows_groups` means that the autoscaler's status was read, which settles the question.
+        if forecast is not None and forecast.knows_groups and forecast.autoscaler == author:
             note = (
                 f"{author} {event.message}, which is true of a node group that the pod cannot use"
             )
@@ -216,7 +219,7 @@ def _weigh_forecast_and_events(
     retries = event.obstacle not in (None, Obstacle.LIMIT)
     if forecast is None or forecast.autoscaler != author:
         # That one autoscaler declines does not matter if the other one may add a node.
-        if forecast is not None and forecast.adds is not False and not event.adds:
+        if forecast is not None and forecast.adds_node is not False and not event.adds:
             return _doubt_if_late(forecast, cluster, waited)
         return ScaleUpReport(ScaleUp(author, retries=retries), event)
     if _forecast_says_more(forecast, event, latest):
@@ -227,8 +230,8 @@ def _weigh_forecast_and_events(
 
 
 def _choose_event(
-    events: Sequence[Reported], forecast: ScaleUp | None, cluster: ClusterView
-) -> Reported:
+    events: Sequence[ReportedMessage], forecast: ScaleUp | None, cluster: ClusterView
+) -> ReportedMessage:
     """Return the event that best shows what the autoscaler does now. `events` are newest first."""
     # With two autoscalers, one keeps declining the pods that the other one serves. So an
     # announcement wins if it is the newest event of its autoscaler.
@@ -241,24 +244,24 @@ def _choose_event(
     if chosen.phrase(Meaning.BACKOFF, Meaning.GROUP_NOT_READY):
         chosen = next((event for event in events if event.reason in _FAILURE_REASONS), chosen)
     # An announced scale-up may have failed since.
-    chosen = next(later_group_failures(chosen, cluster.snapshot), chosen)
+    chosen = next(later_node_group_failures(chosen, cluster.snapshot), chosen)
     return _refused_launch(chosen, forecast, cluster) or chosen
 
 
-def _forecast_says_more(forecast: ScaleUp, event: ScaleUpEvent, original: Reported) -> bool:
+def _forecast_says_more(forecast: ScaleUp, event: ScaleUpEvent, original: ReportedMessage) -> bool:
     """Return whether the forecast explains the same autoscaler's event, and so can replace it.
 
     `event` is the summary of the event `original`.
     """
     if event.adds:
-        return bool(forecast.adds or forecast.trouble or forecast.retries)
+        return bool(forecast.adds_node or forecast.trouble or forecast.retries)
     # Karpenter checks a NodePool's limits before it checks whether the pool suits the pod. So its
     # event may name a limit although no NodePool would take the pod anyway.
     is_karpenter_limit = forecast.autoscaler == KARPENTER and event.obstacle is Obstacle.LIMIT
-    no_pool_suits = forecast.adds is False and forecast.obstacle is None
+    no_pool_suits = forecast.adds_node is False and forecast.obstacle is None
     if is_karpenter_limit and forecast.answers and no_pool_suits:
         return True
-    forecast_refuses = forecast.adds is False or bool(forecast.trouble)
+    forecast_refuses = forecast.adds_node is False or bool(forecast.trouble)
     # A repeated announcement does not say what goes wrong. Nor does an event that only says that a
     # group is in backoff, whereas the forecast has the reason from the autoscaler's status.
     is_vague = event.is_repeated or bool(forecast.retries and original.phrase(Meaning.BACKOFF))
@@ -266,8 +269,8 @@ def _forecast_says_more(forecast: ScaleUp, event: ScaleUpEvent, original: Report
 
 
 def _refused_launch(
-    latest: Reported, forecast: ScaleUp | None, cluster: ClusterView
-) -> Reported | None:
+    latest: ReportedMessage, forecast: ScaleUp | None, cluster: ClusterView
+) -> ReportedMessage | None:
     """Return the cloud's recent refusal, if Karpenter declines a pod that its NodePool suits.
 
     Karpenter then knows that the pod's instance types are sold out, which no object shows. The
@@ -285,7 +288,7 @@ def _refused_launch(
 
 
 def _as_failure_if_repeated(
-    event: ScaleUpEvent, announcements: Sequence[Reported], cluster: ClusterView
+    event: ScaleUpEvent, announcements: Sequence[ReportedMessage], cluster: ClusterView
 ) -> ScaleUpEvent:
     """Turn the announcement of a node into a failure if the autoscaler repeats it in vain.
 
@@ -307,9 +310,11 @@ def _as_failure_if_repeated(
     )
 
 
-def _is_about_other_pools(event: Reported, forecast: ScaleUp, target_pools: TargetPools) -> bool:
+def _is_about_other_pools(
+    event: ReportedMessage, forecast: ScaleUp, target_pools: TargetPools
+) -> bool:
     """Return whether the autoscaler's status shows that the event's groups do not suit the pod."""
-    if _autoscaler_of(event) != forecast.autoscaler or not forecast.reported:
+    if _autoscaler_of(event) != forecast.autoscaler or not forecast.knows_groups:
         return False
     return _may_mean_other_pools(
         _summarize_event(event, forecast, target_pools.cluster), forecast, target_pools
@@ -326,9 +331,9 @@ def _may_mean_other_pools(
     if event.reason not in _DECLINING_REASONS or event.obstacle is None or event.is_cluster_limit:
         return False
 
-    if forecast is not None and forecast.autoscaler == CLUSTER_AUTOSCALER and forecast.reported:
+    if forecast is not None and forecast.autoscaler == CLUSTER_AUTOSCALER and forecast.knows_groups:
         # The autoscaler's status was read, and shows which group has which obstacle.
-        is_refused_without_obstacle = not forecast.adds and forecast.obstacle is None
+        is_refused_without_obstacle = not forecast.adds_node and forecast.obstacle is None
         if event.obstacle is Obstacle.LIMIT:
             other_group_has_it = Obstacle.LIMIT in forecast.other_obstacles
         else:
@@ -365,7 +370,7 @@ def _doubt_if_late(forecast: ScaleUp, cluster: ClusterView, waited: int) -> Scal
     """
     node = forecast.node
     snapshot = cluster.snapshot
-    if node is None or not forecast.adds:
+    if node is None or not forecast.adds_node:
         return ScaleUpReport(forecast)
 
     # A starting node without a `source` object is Cluster Autoscaler's, which itself gives up on a
@@ -382,7 +387,9 @@ def _doubt_if_late(forecast: ScaleUp, cluster: ClusterView, waited: int) -> Scal
     # cannot have been due before its NodePool existed.
     kinds = (NodeClaim, Node) if node.starting else (NodePool,)
     source = next(filter(None, (snapshot.get(kind, node.source) for kind in kinds)), None)
-    created = cluster.calendar.seconds(source.metadata.creation_timestamp) if source else None
+    created = (
+        cluster.calendar.seconds_from_start(source.metadata.creation_timestamp) if source else None
+    )
     if created is not None:
         source_age = -created
         waited = source_age if node.starting else min(waited, source_age)
@@ -392,13 +399,13 @@ def _doubt_if_late(forecast: ScaleUp, cluster: ClusterView, waited: int) -> Scal
     return ScaleUpReport(replace(forecast, trouble=trouble), overdue=not node.starting)
 
 
-def _autoscaler_of(event: Reported) -> str:
+def _autoscaler_of(event: ReportedMessage) -> str:
     """Return the name of the autoscaler that has sent the event."""
     return KARPENTER if event.reason in _KARPENTER_REASONS else CLUSTER_AUTOSCALER
 
 
 def _summarize_event(
-    event: Reported, forecast: ScaleUp | None, cluster: ClusterView
+    event: ReportedMessage, forecast: ScaleUp | None, cluster: ClusterView
 ) -> ScaleUpEvent:
     """Summarize an autoscaler's event in a phrase such as "has failed to add a node".
 
@@ -451,7 +458,7 @@ def _summarize_event(
         message,
         adds=False,
         summary=summary,
-        report=event_to_quote,
+        event_to_quote=event_to_quote,
         obstacle=obstacle,
         mismatch=mismatch,
         names_selector=event.phrase(Meaning.SELECTOR_MISMATCH) is not None,
@@ -462,16 +469,16 @@ def _summarize_event(
     )
 
 
-def _summarize_announcement(event: Reported, cluster: ClusterView) -> ScaleUpEvent:
+def _summarize_announcement(event: ReportedMessage, cluster: ClusterView) -> ScaleUpEvent:
     """Summarize an event that announces a node. It counts as a fault if it is too long ago."""
-    age = -(cluster.calendar.seconds(event.seen_at) or 0)
+    age = -(cluster.calendar.seconds_from_start(event.seen_at) or 0)
     if age <= GIVE_UP_SECONDS:
         return ScaleUpEvent(event.reason, "reports that it is adding a node", adds=True)
     message = f"began to add a node {format_duration(age)} ago, but none has taken the pod"
     return ScaleUpEvent(event.reason, message, adds=False, obstacle=Obstacle.FAULT)
 
 
-def _joined_node(event: Reported, cluster: ClusterView) -> str:
+def _joined_node(event: ReportedMessage, cluster: ClusterView) -> str:
     """Return the node that Karpenter's event names for the pod; "" unless it has started."""
     claim = cluster.snapshot.get(NodeClaim, event.nominee)
     node = cluster.nodes.get(claim.status.node_name if claim else event.nominated_node)
@@ -483,35 +490,35 @@ def _joined_node(event: Reported, cluster: ClusterView) -> str:
     return node.name if has_started else ""
 
 
-def _without_other_pools(event: Reported, forecast: ScaleUp | None) -> Reported:
+def _without_other_pools(event: ReportedMessage, forecast: ScaleUp | None) -> ReportedMessage:
     """Return a declining event with only those reasons that may be about the pod's own pools."""
     if _autoscaler_of(event) != KARPENTER:
         return _without_unsuitable_groups(event)
     return event if forecast is None else _without_other_node_pools(event, forecast)
 
 
-def _name_taints(event: Reported) -> str:
+def _name_taints(event: ReportedMessage) -> str:
     """Return words such as "the taint gpu=true", or "a taint" if the event names none."""
     matches = TAINT_IN_EVENT.findall(event.text)
     names = sorted({"=".join(filter(None, key_and_value)) for key_and_value in matches})
     return f"the {noun_and_names('taint', names)}" if names else "a taint"
 
 
-def _first_taint_key(event: Reported) -> str:
+def _first_taint_key(event: ReportedMessage) -> str:
     """Return the key of the first taint that the event names; empty if it names none."""
     match = TAINT_IN_EVENT.search(event.text)
     # The pattern has a key and a value for Cluster Autoscaler's wording, and for Karpenter's.
     return (match[1] or match[3]) if match else ""
 
 
-def _without_unsuitable_groups(event: Reported) -> Reported:
+def _without_unsuitable_groups(event: ReportedMessage) -> ReportedMessage:
     """Return Cluster Autoscaler's event without the unsuitable groups, if there are others."""
     parts = _NEXT_GROUP.split(event.text)
     kept_parts = [part for part in parts if _meanings(part).isdisjoint(MISMATCHES)]
     return _with_parts(event, kept_parts, ", ") if kept_parts and len(parts) > 1 else event
 
 
-def _without_other_node_pools(event: Reported, forecast: ScaleUp) -> Reported:
+def _without_other_node_pools(event: ReportedMessage, forecast: ScaleUp) -> ReportedMessage:
     """Return Karpenter's event without the reasons of the NodePools that the pod is not for."""
     if not forecast.own_pools or not forecast.has_other_pools:
         return event
@@ -548,7 +555,7 @@ def _meanings(part: str) -> set[Meaning]:
     return {phrase.meaning for phrase in phrases_in(part)}
 
 
-def _with_parts(event: Reported, parts: list[str], separator: str) -> Reported:
+def _with_parts(event: ReportedMessage, parts: list[str], separator: str) -> ReportedMessage:
     """Return the event with a message that consists of only these parts."""
     text = separator.join(parts)
     return replace(event, text=text, phrases=phrases_in(text))

@@ -17,7 +17,7 @@ from kschedx.replay.autoscalers.reasons import Reason, Why
 from kschedx.replay.engine.causes.cause import Cause
 
 
-def in_words(reason: Reason | None) -> str:
+def describe_reason(reason: Reason | None) -> str:
     """Return the reason as a clause, such as "it is being deleted"; empty for None."""
     if reason is None:
         return ""
@@ -30,7 +30,7 @@ def _prepare_value(value: object) -> object:
     """Prepare a reason's value for the text: a nested reason becomes a clause, a tuple a list."""
     if isinstance(value, tuple):
         return [_prepare_value(item) for item in value]
-    return in_words(value) if isinstance(value, Reason) else value
+    return describe_reason(value) if isinstance(value, Reason) else value
 
 
 def _format_if_set(template: str, value: object) -> str:

@@ -2,7 +2,7 @@
 
 In "the nodes have too little free cpu, and pool general is at its maximum size", the second clause
 comes from here. It rests on the autoscaler's own event if the report has one, and otherwise on
-kschedx's *forecast*, in which `nearest` is the pool that comes closest to adding a node. An
+kschedx's *forecast*, in which `likeliest_group` is the pool that comes closest to adding a node. An
 *obstacle* is a limit or a failure that stops a pool that would suit the pod.
 """
 
@@ -27,7 +27,7 @@ def refusal_clause(evidence: Evidence) -> str:
     if scale_up is None or (scale_up.obstacle is Obstacle.LIMIT and evidence.shortage is not None):
         return ""
     return (
-        held_back_clause(scale_up, evidence)
+        obstacle_clause(scale_up, evidence)
         if scale_up.obstacle
         else _unsuitable_pool_clause(scale_up)
     )
@@ -41,7 +41,7 @@ def limit_clause(evidence: Evidence) -> str:
         return ""
     if scale_up.event and shortage.too_small:
         return ""  # the event does not show that the group at its limit has larger nodes
-    return held_back_clause(scale_up, evidence)
+    return obstacle_clause(scale_up, evidence)
 
 
 def is_outside_node_pools(evidence: Evidence) -> bool:
@@ -58,14 +58,19 @@ def is_outside_node_pools(evidence: Evidence) -> bool:
     if scale_up.event or forecast.reason or any(pool.is_selected for pool in forecast.own_pools):
         return False
     # The usable nodes are those that no permanent cause, such as a label, rules out.
-    usable = [name for group in evidence.left if not group.stage.permanent for name in group.nodes]
+    usable = [
+        name
+        for group in evidence.remaining_groups
+        if not group.stage.permanent
+        for name in group.nodes
+    ]
     return bool(usable) and all(NODE_POOL not in nodes[name].labels for name in usable)
 
 
-def held_back_clause(scale_up: ScaleUpReport, evidence: Evidence) -> str:
+def obstacle_clause(scale_up: ScaleUpReport, evidence: Evidence) -> str:
     """Return the autoscaler's obstacle in a few words, such as "Karpenter is at its cpu limit"."""
     autoscaler = scale_up.autoscaler
-    nearest = None if scale_up.event else scale_up.forecast.nearest
+    nearest = None if scale_up.event else scale_up.forecast.likeliest_group
     match scale_up.obstacle, nearest and nearest.reason:
         case Obstacle.LIMIT, Reason(
             why=Why.LIMIT | Why.LIMIT_FOR_POD, values={"resource": resource}
@@ -99,7 +104,7 @@ def is_at_maximum_size(scale_up: ScaleUpReport) -> bool:
         return False
     if scale_up.event is not None:
         return not scale_up.event.is_cluster_limit
-    nearest = scale_up.forecast.nearest
+    nearest = scale_up.forecast.likeliest_group
     match nearest and nearest.reason:
         case Reason(Why.SKIPPED_BUT_SUITS, {"reason": Reason(Why.AT_MAXIMUM)}):
             return True
@@ -136,7 +141,7 @@ def maximum_sizes(scale_up: ScaleUpReport) -> dict[str, int]:
 
 def pool_fault(scale_up: ScaleUpReport) -> str:
     """Return why the pod's NodePool is not ready, such as a missing image; otherwise ""."""
-    nearest = None if scale_up.event else scale_up.forecast.nearest
+    nearest = None if scale_up.event else scale_up.forecast.likeliest_group
     match nearest and nearest.reason:
         case Reason(Why.ONCE_READY, {"reason": Reason(Why.NOT_READY, {"state": str(message)})}):
             return message

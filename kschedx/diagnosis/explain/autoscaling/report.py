@@ -11,13 +11,19 @@ from collections.abc import Mapping
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, field
 from kschedx.base.words import format_count, join_names
-from kschedx.diagnosis.explain.autoscaling.reasons import in_words
+from kschedx.diagnosis.explain.autoscaling.reasons import describe_reason
 from kschedx.model.cluster.clock import format_age
-from kschedx.model.cluster.events import Reported
+from kschedx.model.cluster.events import ReportedMessage
 from kschedx.model.cluster.statements import Origin
 from kschedx.model.ecosystem.node_groups import KARPENTER
 from kschedx.replay.autoscalers.reasons import Reason, Why
-from kschedx.replay.autoscalers.scale_up import OTHERS, ExpectedNode, GroupAnswer, Obstacle, ScaleUp
+from kschedx.replay.autoscalers.scale_up import (
+    OTHER_GROUPS,
+    ExpectedNode,
+    GroupAnswer,
+    Obstacle,
+    ScaleUp,
+)
 
 
 class ScaleUpEvent(Record):
@@ -31,7 +37,7 @@ class ScaleUpEvent(Record):
     """Whether the event says that a node is on its way."""
     summary: Hidden[str] = ""
     """A shorter `message` that does not quote the event; empty if `message` is to be used."""
-    report: Hidden[Reported | None] = None
+    event_to_quote: Hidden[ReportedMessage | None] = None
     """The part of the event that is about the pod's pools, if its words are worth quoting."""
     obstacle: Hidden[Obstacle | None] = None
     """The limit or failure that the event reports; None if it reports neither."""
@@ -92,7 +98,7 @@ class ScaleUpReport(Record):
     """The notes that come from events and from the search for fixes."""
     remedies: Hidden[Mapping[str, str]] = field(default_factory=dict)
     """For each group's name, the change that would make that group add a node."""
-    failure: Hidden[Reported | None] = None
+    failure: Hidden[ReportedMessage | None] = None
     """The event that says why the autoscaler has failed or declined; None if none says more."""
     events_read: Hidden[tuple[Origin | None, ...]] = ()
     """The events that the report already covers, so that the answer does not quote them again."""
@@ -103,27 +109,27 @@ class ScaleUpReport(Record):
         return self.forecast.autoscaler
 
     @property
-    def groups(self) -> str:
+    def group_noun(self) -> str:
         """The autoscaler's term for a group of nodes."""
         return "NodePool" if self.autoscaler == KARPENTER else "node group"
 
     @published
     def reported(self) -> bool:
         """Whether the snapshot shows which node groups the autoscaler may scale up."""
-        return self.forecast.reported
+        return self.forecast.knows_groups
 
     @published
     def node(self) -> NewNode | None:
         """The node that the autoscaler would add; null if it adds none, or if that is unknown."""
         if (node := self.forecast.node) is None:
             return None
-        group = f"{self.groups} {join_names(node.pools, 'or')}"
+        group = f"{self.group_noun} {join_names(node.pools, 'or')}"
         return NewNode(group, node.instance_types, node.price, node.pods, _name_starting_node(node))
 
     @published
     def trouble(self) -> str:
         """The reason why the new node may never run the pod; usually empty."""
-        return in_words(self.forecast.trouble)
+        return describe_reason(self.forecast.trouble)
 
     @published
     def answers(self) -> tuple[GroupReport, ...]:
@@ -132,24 +138,26 @@ class ScaleUpReport(Record):
         return tuple(map(self._group_report, in_order))
 
     def _group_report(self, answer: GroupAnswer) -> GroupReport:
-        remedy = self.remedies.get(answer.name) or in_words(answer.remedy)
-        return GroupReport(answer.name, in_words(answer.reason), answer.decided, remedy)
+        remedy = self.remedies.get(answer.name) or describe_reason(answer.remedy)
+        return GroupReport(answer.name, describe_reason(answer.reason), answer.decided, remedy)
 
     @published
     def reason(self) -> str:
         """The reason why the autoscaler considers no group at all for the pod; usually empty."""
-        return in_words(self.forecast.reason)
+        return describe_reason(self.forecast.reason)
 
     @published
     def notes(self) -> tuple[str, ...]:
         """Notes on the data behind this prediction, and on autoscaler messages that may mislead."""
         other = ScaleUpReport(self.forecast.other).headline if self.forecast.other else ""
-        return tuple(filter(None, (*map(in_words, self.forecast.notes), other, *self.remarks)))
+        return tuple(
+            filter(None, (*map(describe_reason, self.forecast.notes), other, *self.remarks))
+        )
 
     @published
     def adds(self) -> bool | None:
         """Whether the autoscaler would add a node that runs the pod; null if that is uncertain."""
-        return self.forecast.adds if self.event is None else self.event.adds
+        return self.forecast.adds_node if self.event is None else self.event.adds
 
     @property
     def retries(self) -> bool:
@@ -169,7 +177,7 @@ class ScaleUpReport(Record):
     @property
     def nearest(self) -> GroupReport | None:
         """The result for the group that comes closest to adding a node; None if there is none."""
-        nearest = self.forecast.nearest
+        nearest = self.forecast.likeliest_group
         return self._group_report(nearest) if nearest else None
 
     @property
@@ -179,7 +187,7 @@ class ScaleUpReport(Record):
         It is None unless the pod is meant for that NodePool and tolerates its taints.
         """
         forecast = self.forecast
-        nearest = self.forecast.nearest
+        nearest = self.forecast.likeliest_group
         if nearest is None or self.adds is not False or self.obstacle or forecast.reason:
             return None
         is_own_and_tolerated = any(
@@ -198,7 +206,7 @@ class ScaleUpReport(Record):
         return "would add" if self.node and not self.node.starting else "is adding"
 
     @property
-    def new_node(self) -> str:
+    def new_node_text(self) -> str:
         """The new node as text, such as "NodePool default, m5.xlarge or 11 other types"."""
         node = self.forecast.node
         described = self.node
@@ -226,9 +234,9 @@ class ScaleUpReport(Record):
         """One sentence that says whether the autoscaler would add a node."""
         # `adds` is None if the outcome is uncertain, as when the new node may never join.
         if self.node is not None and self.adds:
-            return f"{self.autoscaler} {self.verb} a node: {self.new_node}"
+            return f"{self.autoscaler} {self.verb} a node: {self.new_node_text}"
         if self.node is not None and (self.reported or self.event is not None):
-            return f"{self.headline}; the expected node: {self.new_node}"
+            return f"{self.headline}; the expected node: {self.new_node_text}"
         if self.node is not None or self.event is not None:
             return self.headline
         if self.reason:
@@ -236,7 +244,7 @@ class ScaleUpReport(Record):
         if self.adds is None:
             return f"{self.autoscaler} may or may not add a node"
         if not self.forecast.answers:
-            return f"{self.autoscaler} would add no node: there is no {self.groups}"
+            return f"{self.autoscaler} would add no node: there is no {self.group_noun}"
         return f"{self.autoscaler} would add no node"
 
     @property
@@ -247,7 +255,7 @@ class ScaleUpReport(Record):
         if self.node is not None:
             if not self.reported:
                 return (
-                    f"{self.autoscaler} may or may not add a node: one of {self.new_node} "
+                    f"{self.autoscaler} may or may not add a node: one of {self.new_node_text} "
                     "would take the pod, but the autoscaler's status was not read"
                 )
             but = f", but {self.trouble}" if self.trouble else ""
@@ -256,11 +264,13 @@ class ScaleUpReport(Record):
             return ""  # nobody expects a new node for a DaemonSet's pod or a static pod
         nearest = self.nearest
         if self.reason or nearest is None:
-            return f"{self.autoscaler} adds no node: {self.reason or f'there is no {self.groups}'}"
-        group = f"to {self.groups} {nearest.name}"
+            return (
+                f"{self.autoscaler} adds no node: {self.reason or f'there is no {self.group_noun}'}"
+            )
+        group = f"to {self.group_noun} {nearest.name}"
         if not nearest.decided:
             # OTHERS stands for the node groups that the snapshot does not show.
-            where = "" if nearest.name == OTHERS else f" {group}"
+            where = "" if nearest.name == OTHER_GROUPS else f" {group}"
             return f"{self.autoscaler} may or may not add a node{where}: {nearest.reason}"
         return f"{self.autoscaler} adds no node {group}: {nearest.reason}"
 

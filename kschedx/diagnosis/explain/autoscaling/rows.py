@@ -2,16 +2,16 @@
 
 An answer consists of labelled rows, such as "Autoscaler: pool general is at its maximum of 5
 nodes". This row rests on the autoscaler's own event if the report has one. Otherwise it rests on
-kschedx's *forecast*, in which `nearest` is the pool that comes closest to adding a node. A row that
-is a *detail* is shown only with --details.
+kschedx's *forecast*, in which `likeliest_group` is the pool that comes closest to adding a node. A
+row that is a *detail* is shown only with --details.
 """
 
 from collections.abc import Iterator
 from typing import Final
 
 from kschedx.base.words import format_count, format_range, join_few_names, join_names
-from kschedx.diagnosis.explain.autoscaling.cloud_errors import deciding_words
-from kschedx.diagnosis.explain.autoscaling.reasons import in_words
+from kschedx.diagnosis.explain.autoscaling.cloud_errors import error_excerpt
+from kschedx.diagnosis.explain.autoscaling.reasons import describe_reason
 from kschedx.diagnosis.explain.autoscaling.refusal import is_outside_node_pools, maximum_sizes
 from kschedx.diagnosis.explain.autoscaling.report import ScaleUpEvent, ScaleUpReport
 from kschedx.diagnosis.explain.evidence import Evidence
@@ -26,7 +26,7 @@ from kschedx.model.ecosystem.node_groups import KARPENTER, zonal_name
 from kschedx.replay.autoscalers.reasons import Reason, Why
 from kschedx.replay.autoscalers.scale_up import (
     IGNORES_DAEMON_PODS,
-    OTHERS,
+    OTHER_GROUPS,
     ExpectedNode,
     GroupAnswer,
 )
@@ -51,7 +51,7 @@ def autoscaler_rows(evidence: Evidence) -> Iterator[Row]:
         return
     # If taints keep the pod off the existing nodes, the answer's first sentence says so. New nodes
     # would have the same taints, so the autoscaler's refusal is only a detail.
-    is_tainted = any(group.stage is FunnelStage.TAINTS for group in evidence.left)
+    is_tainted = any(group.stage is FunnelStage.TAINTS for group in evidence.remaining_groups)
     is_obvious = is_tainted and scale_up.adds is False and not scale_up.obstacle
     yield from (row.as_detail() if is_obvious else row for row in scale_up_rows(scale_up))
 
@@ -60,10 +60,10 @@ def scale_up_rows(scale_up: ScaleUpReport) -> Iterator[Row]:
     """Yield one row on the autoscaler's decision, and one that quotes its failure, if any."""
     forecast = scale_up.forecast
     failure = scale_up.failure
-    nearest = forecast.nearest
+    nearest = forecast.likeliest_group
     if scale_up.event is not None:
         yield _event_row(scale_up.event, is_quoted=failure is not None)
-    elif forecast.node is not None and not forecast.reported:
+    elif forecast.node is not None and not forecast.knows_groups:
         yield _unsure_row(scale_up, "its status was not read")
     elif forecast.node is not None:
         yield _autoscaler_row(_describe_new_node(forecast.node, scale_up))
@@ -72,17 +72,17 @@ def scale_up_rows(scale_up: ScaleUpReport) -> Iterator[Row]:
     elif forecast.reason is not None:
         yield _autoscaler_row(f"adds no node: {_in_few_words(forecast.reason)}")
     elif nearest is None:
-        yield _autoscaler_row(f"adds no node: {scale_up.autoscaler} has no {scale_up.groups}")
+        yield _autoscaler_row(f"adds no node: {scale_up.autoscaler} has no {scale_up.group_noun}")
     elif not nearest.decided:
         # OTHERS stands for the node groups that the snapshot does not show.
-        where = "" if nearest.name == OTHERS else f" to {_name_pool(nearest.name, scale_up)}"
+        where = "" if nearest.name == OTHER_GROUPS else f" to {_name_pool(nearest.name, scale_up)}"
         yield _unsure_row(scale_up, _in_few_words(nearest.reason), where)
     elif not nearest.is_own:
         yield _autoscaler_row("has no pool that the pod may use")
     else:
         yield _autoscaler_row(_describe_refusal(nearest, scale_up))
     if failure is not None:
-        yield Row(Label.REPORTED, f'"{deciding_words(failure)}"', source=failure.source)
+        yield Row(Label.REPORTED, f'"{error_excerpt(failure)}"', source=failure.source)
 
 
 def _autoscaler_row(text: str) -> Row:
@@ -195,7 +195,7 @@ def _describe_refusal(answer: GroupAnswer, scale_up: ScaleUpReport) -> str:
 
 def _in_few_words(reason: Reason | None) -> str:
     """Return the reason as a clause, in which a cause of the scheduler is a short phrase."""
-    return in_words(reason and _shorten_reason(reason))
+    return describe_reason(reason and _shorten_reason(reason))
 
 
 def _shorten_reason(reason: Reason) -> Reason:
@@ -222,11 +222,11 @@ def _describe_cause(cause: Cause) -> str:
             return f"it would not match {describe_requirement(first)}"
         case claims.VolumeOutOfReach() | claims.VolumeInOtherZone():
             return "it could not reach the pod's volume"
-        case neighbours.PodToBeApartFrom() | neighbours.RepelledByPod():
+        case neighbours.PodAntiAffinityConflict() | neighbours.RepelledByPod():
             return f"anti-affinity excludes {_name_domain(cause.topology_key)} too"
         case neighbours.SkewTooLarge():
             return f"the spread rule excludes {_name_domain(cause.topology_key)} too"
-        case neighbours.NoPodToBeNear():
+        case neighbours.PodAffinityNotMet():
             return f"the pod affinity excludes {_name_domain(cause.topology_key)} too"
     return cause.subject()
 

@@ -14,19 +14,19 @@ from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
 
 
-def scale_up_in(world: World, pod: Pod) -> ScaleUpReport | None:
+def simulated_scale_up(world: World, pod: Pod) -> ScaleUpReport | None:
     """Return the autoscaler's decision for a pod that fits no node; None without an autoscaler."""
     forecast = scale_up(world, pod)
     return ScaleUpReport(forecast) if forecast else None
 
 
-def why_no_node(world: World, pods: Iterable[LivePod]) -> str:
+def why_no_new_node(world: World, pods: Iterable[LivePod]) -> str:
     """Return why the autoscaler adds no node for the first of these pods that has no node.
 
     Return "" if all pods have a node, if there is no autoscaler, or if it does add a node.
     """
     pending = next((pod for pod in pods if not pod.node), None)
-    report = scale_up_in(world, pending.pod) if pending is not None else None
+    report = simulated_scale_up(world, pending.pod) if pending is not None else None
     return "" if report is None or report.adds else report.headline
 
 
@@ -39,7 +39,7 @@ def why_scale_up_is_unknown(world: World, pod: PodView) -> str:
     return f"it fits no node, and {ScaleUpReport(forecast).headline}" if forecast else ""
 
 
-def not_checked_in(world: World) -> dict[str, str]:
+def describe_not_checked(world: World) -> dict[str, str]:
     """Return why the simulation cannot decide about some pods or workloads, by their keys.
 
     This is `world.not_checked`, with a full reason wherever the autoscaler's decision is unknown.

@@ -20,7 +20,7 @@ from kschedx.diagnosis.explain.meant_values import MeantValue
 from kschedx.diagnosis.explain.remark import Remark
 from kschedx.diagnosis.explain.second_cause import (
     Repair,
-    repair_by,
+    repair_by_correction,
     repair_of_claims,
     repair_of_nodes,
 )
@@ -58,13 +58,13 @@ class BaseDiagnosis(Record, Generic[E]):
 
     def reason(self, evidence: E) -> str:
         """Return the cause as a clause for the headline, such as "its volume is attached to n1"."""
-        return self.filled(self.fixed_reason)
+        return self.fill_in_fields(self.fixed_reason)
 
     def shared_reason(self, evidence: E) -> str:
         """Return the cause for the list of all Pending pods, in which equal texts share a row."""
-        return self.filled(self.fixed_shared_reason) or self.reason(evidence)
+        return self.fill_in_fields(self.fixed_shared_reason) or self.reason(evidence)
 
-    def filled(self, text: str) -> str:
+    def fill_in_fields(self, text: str) -> str:
         """Return the text with each name in braces, such as {node}, replaced by that attribute."""
         return re.sub(r"\{(\w+)\}", lambda match: str(getattr(self, match[1])), text)
 
@@ -82,7 +82,7 @@ class Diagnosis(BaseDiagnosis[Evidence]):
 
     is_fault: ClassVar[bool] = False
     """Whether something is wrong with a workload even if none of its pods is missing."""
-    is_open: ClassVar[bool] = False
+    names_only_symptom: ClassVar[bool] = False
     """Whether the diagnosis names only a symptom, which a Warning or a condition may explain."""
     shows_if_tried: ClassVar[bool] = False
     """Whether the answer says what the scheduler would find if it tried the pod."""
@@ -101,7 +101,7 @@ class Diagnosis(BaseDiagnosis[Evidence]):
     def state(self, evidence: Evidence) -> str:
         """Return the pod's state for the headline: "is Pending", "would be Pending" or similar."""
         if self.fixed_state or evidence.pod.metadata.uid:
-            return self.filled(self.fixed_state) or "is Pending"
+            return self.fill_in_fields(self.fixed_state) or "is Pending"
         # A pod without a uid does not exist yet: it comes from a manifest or a simulation.
         is_undecided = evidence.situation is Situation.NOT_CHECKED
         return "may be Pending" if is_undecided else "would be Pending"
@@ -141,5 +141,5 @@ class Diagnosis(BaseDiagnosis[Evidence]):
         Return None if there is no such change to test.
         """
         if meant := next(iter(self.meant_values(evidence)), None):
-            return repair_by(meant.apply_to_pod)
+            return repair_by_correction(meant.apply_to_pod)
         return repair_of_claims(evidence) or repair_of_nodes(evidence)

@@ -12,7 +12,7 @@ from typing import Final, Self
 
 from kschedx.base.words import inflect
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
-from kschedx.diagnosis.explain.diagnoses.nodes.state import clause_on
+from kschedx.diagnosis.explain.diagnoses.nodes.state import describe_node_problem
 from kschedx.diagnosis.explain.diagnoses.scheduler.decision import early_causes
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.rejections.funnel import RejectionGroup
@@ -38,15 +38,15 @@ class MixedCauses(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        codes = tuple(dict.fromkeys(group.cause.code for group in evidence.left))
+        codes = tuple(dict.fromkeys(group.cause.code for group in evidence.remaining_groups))
         return cls(codes) if codes else None
 
     def reason(self, evidence: Evidence) -> str:
-        closest = evidence.funnel.left[-1]
-        return clause_on(closest.nodes, describe_rejection(closest, evidence), evidence)
+        closest = evidence.funnel.remaining_groups[-1]
+        return describe_node_problem(closest.nodes, describe_rejection(closest, evidence), evidence)
 
     def shared_reason(self, evidence: Evidence) -> str:
-        groups = evidence.funnel.left
+        groups = evidence.funnel.remaining_groups
         closest = groups[-1]
         if len(groups) > 1:
             nodes = inflect(len(closest.nodes), "one of its nodes", "some of its nodes")
@@ -55,7 +55,7 @@ class MixedCauses(Diagnosis):
         return f"{nodes} {describe_rejection(closest, evidence)}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        *others, closest = evidence.funnel.left
+        *others, closest = evidence.funnel.remaining_groups
         yield _example_row(closest)
         yield from (_example_row(group).as_detail() for group in others)
         if closest.stage.permanent:  # even the closest nodes are ruled out, as by a label

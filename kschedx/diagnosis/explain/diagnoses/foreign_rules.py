@@ -52,14 +52,16 @@ class ForeignRule(Record):
     rule: PlacementRule
     added: bool
     """True if only the pod has the rule, and False if only the template has it."""
-    decides: bool
+    is_main_problem: bool
     """Whether the rule is the pod's main problem, and does not merely close further nodes to it."""
 
     @property
-    def replaces_template_steps(self) -> bool:
+    def makes_template_advice_useless(self) -> bool:
         """Whether advice to change the template is left out, as it would not reach this rule."""
         kind = self.rule.kind
-        return kind is RuleKind.SCHEDULER or (self.decides and kind is not RuleKind.PRIORITY_CLASS)
+        return kind is RuleKind.SCHEDULER or (
+            self.is_main_problem and kind is not RuleKind.PRIORITY_CLASS
+        )
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         """Yield a row on the difference, which also says who makes it if that is known."""
@@ -83,7 +85,7 @@ def foreign_rules(evidence: Evidence) -> tuple[ForeignRule, ...]:
     """
     # `outdated` is set for a StatefulSet's pod that is stuck at an old revision. That has its own
     # diagnosis.
-    if not evidence.exists or evidence.pod.spec.node_name or evidence.what_if.outdated:
+    if not evidence.pod_exists or evidence.pod.spec.node_name or evidence.what_if.outdated:
         return ()
     differences = evidence.template_differences
     by_kind_and_key: dict[object, ForeignRule] = {}
@@ -92,7 +94,7 @@ def foreign_rules(evidence: Evidence) -> tuple[ForeignRule, ...]:
             decides = _is_main_problem(rule, evidence, added=added)
             if decides is not None:
                 by_kind_and_key.setdefault(rule.kind_and_key, ForeignRule(rule, added, decides))
-    return tuple(sorted(by_kind_and_key.values(), key=lambda foreign: not foreign.decides))
+    return tuple(sorted(by_kind_and_key.values(), key=lambda foreign: not foreign.is_main_problem))
 
 
 def added_rule_rows(evidence: Evidence) -> Iterator[Row]:
@@ -135,7 +137,9 @@ def _is_main_problem(rule: PlacementRule, evidence: Evidence, *, added: bool) ->
     # The main causes are those from PreFilter, and those on the nodes that pass the most checks.
     prefilter = evidence.attempt.prefilter
     main_causes = list(prefilter.causes) if prefilter else []
-    main_causes += (cause for group in evidence.funnel.left for cause in group.causes.values())
+    main_causes += (
+        cause for group in evidence.funnel.remaining_groups for cause in group.causes.values()
+    )
     if any(map(is_due, main_causes)):
         return True
     is_only_obstacle_on_a_node = any(
@@ -166,9 +170,9 @@ def _rules_behind(cause: Cause) -> Iterator[tuple[RuleKind, str]]:
         case NodeAffinityMismatch():
             keys = [failed.key for failed in cause.failed]
             yield from ((kind, key) for kind in NODE_RULES for key in keys)
-        case neighbours.NoPodToBeNear() | neighbours.AffinityLabelMissing():
+        case neighbours.PodAffinityNotMet() | neighbours.AffinityLabelMissing():
             yield RuleKind.POD_AFFINITY, cause.topology_key
-        case neighbours.PodToBeApartFrom():
+        case neighbours.PodAntiAffinityConflict():
             yield RuleKind.ANTI_AFFINITY, cause.topology_key
         case neighbours.SkewTooLarge() | neighbours.SpreadLabelMissing():
             yield RuleKind.SPREAD, cause.topology_key
@@ -224,7 +228,7 @@ def _has_lost_priority(evidence: Evidence) -> bool:
     )
 
 
-def annotation_adding(label: str, evidence: Evidence) -> str:
+def annotation_adding_selector(label: str, evidence: Evidence) -> str:
     """Return the key of the namespace's annotation that adds `label` to the pod's nodeSelector.
 
     `label` has the form "key=value". Return "" if no annotation adds it.

@@ -10,22 +10,22 @@ what happens if nobody acts.
 from collections.abc import Iterable, Iterator
 from typing import Self
 
-from kschedx.base.words import best_names, format_count, inflect, join_few_names
+from kschedx.base.words import format_count, inflect, join_best_node_names, join_few_names
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.neighbours.scope import (
-    groups_of,
+    causes_on_all_available_nodes,
+    describe_location,
+    host_port_origin_clause,
     is_sibling,
-    location,
-    matches,
+    look_up_pods,
     node_of,
-    on_all_available,
-    pods_named,
-    source_of_ports,
+    rejection_groups_of,
+    term_selects_pod,
     topology_noun,
 )
 from kschedx.diagnosis.explain.diagnoses.neighbours.spread import empty_tainted_nodes
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.outlook import Outlook, outlook_of, waiting_outlook
+from kschedx.diagnosis.explain.forecasts.outlook import Outlook, simulated_outlook, waiting_outlook
 from kschedx.diagnosis.explain.forecasts.preemption_rows import name_pods
 from kschedx.diagnosis.explain.leads.waits import finalizer_needs
 from kschedx.diagnosis.explain.rejections.funnel import FunnelStage
@@ -36,7 +36,7 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.diagnosis.rows.workloads import max_unavailable_row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import PODS
-from kschedx.model.cluster.accounting import is_extended
+from kschedx.model.cluster.accounting import is_extended_resource
 from kschedx.model.cluster.clock import format_age, format_duration
 from kschedx.model.cluster.needs import RETRY_SECONDS, Need
 from kschedx.model.cluster.ownership import is_one_per_node, rollable_owner
@@ -101,13 +101,13 @@ class RolloutStuck(Diagnosis):
         old_pods = f"the old {inflect(count, 'pod', 'pods')} of its rollout"
         old_pods_hold = f"{old_pods} {inflect(count, 'holds', 'hold')}"
         match cause := self._blocking_cause(evidence):
-            case InsufficientResource(resource=resource) if is_extended(resource):
+            case InsufficientResource(resource=resource) if is_extended_resource(resource):
                 return self._extended_resource_clause(resource, old_pods_hold, evidence)
             case room.HostPortTaken(port=port):
                 return f"{old_pods_hold} host port {port}"
             case room.ClaimInUse(claim=claim):
                 return f"{old_pods_hold} claim {evidence.name(claim)}"
-            case neighbours.PodToBeApartFrom() | neighbours.RepelledByPod():
+            case neighbours.PodAntiAffinityConflict() | neighbours.RepelledByPod():
                 text = f"anti-affinity keeps it away from {old_pods}"
                 if self.domains:
                     text += f", and it has more replicas than {topology_noun(cause.topology_key)}s"
@@ -155,13 +155,19 @@ class RolloutStuck(Diagnosis):
             yield from node_rows(evidence, covered=shortage.nodes)
         else:
             yield from self._rows_on_old_pods(cause, evidence)
-            yield from node_rows(evidence, covered=funnel.causes(type(cause), funnel.left))
+            yield from node_rows(
+                evidence, covered=funnel.causes(type(cause), funnel.remaining_groups)
+            )
         # Also name the nodes that the pod cannot move to, because its volumes rule them out.
         unreachable = (group for group in funnel.excluded if group.stage is FunnelStage.VOLUMES)
         yield from rejection_rows((node for group in unreachable for node in group.nodes), evidence)
         yield self._strategy_row(evidence)
         owner = evidence.template_owner
-        if self.domains and owner is not None and isinstance(cause, neighbours.PodToBeApartFrom):
+        if (
+            self.domains
+            and owner is not None
+            and isinstance(cause, neighbours.PodAntiAffinityConflict)
+        ):
             domains = format_count(self.domains, topology_noun(cause.topology_key))
             text = f"even without old pods, {owner.replicas} replicas do not fit on {domains}"
             yield Row(Label.THEN, text)
@@ -171,8 +177,10 @@ class RolloutStuck(Diagnosis):
         topology_key = getattr(cause, "topology_key", HOSTNAME)
         match cause:
             case room.HostPortTaken():
-                yield Row(Label.NEEDS, f"{cause.describe_port()}{source_of_ports(evidence)}")
-            case neighbours.PodToBeApartFrom() | neighbours.RepelledByPod():
+                yield Row(
+                    Label.NEEDS, f"{cause.describe_port()}{host_port_origin_clause(evidence)}"
+                )
+            case neighbours.PodAntiAffinityConflict() | neighbours.RepelledByPod():
                 yield Row(
                     Label.NEEDS,
                     f"a {topology_noun(topology_key)} without an old pod (anti-affinity)",
@@ -184,7 +192,9 @@ class RolloutStuck(Diagnosis):
                 yield Row(Label.NEEDS, text)
         if isinstance(cause, TOO_FEW_DEVICES.if_loaded):
             yield Row(Label.NEEDS, cause.describe_requests())
-        where = location(map(node_of, pods_named(self.old_pods, evidence)), evidence, topology_key)
+        where = describe_location(
+            map(node_of, look_up_pods(self.old_pods, evidence)), evidence, topology_key
+        )
         yield Row(Label.FOUND, f"{inflect(len(self.old_pods), 'the old pod', 'old pods')} {where}")
 
     def _strategy_row(self, evidence: Evidence) -> Row:
@@ -193,7 +203,9 @@ class RolloutStuck(Diagnosis):
         if because := evidence.what_if.deadlock.because:
             return Row(Label.STRATEGY, f"no old pod stops before the new one is Ready, {because}")
         if not self.max_unavailable and (owner := rollable_owner(evidence.pod, evidence.snapshot)):
-            return Row(Label.STRATEGY, f"{owner.why_none_unavailable}, so no old pod stops first")
+            return Row(
+                Label.STRATEGY, f"{owner.why_no_pod_may_be_unavailable}, so no old pod stops first"
+            )
         return max_unavailable_row(self.max_unavailable)
 
 
@@ -230,10 +242,10 @@ def _count_domains_if_too_few(evidence: Evidence) -> int:
 
     This applies if anti-affinity allows only one replica in each of them. Otherwise, return 0.
     """
-    cause_by_node = on_all_available(neighbours.PodToBeApartFrom, evidence)
+    cause_by_node = causes_on_all_available_nodes(neighbours.PodAntiAffinityConflict, evidence)
     topology_keys = {cause.topology_key for cause in cause_by_node.values()}
     view = evidence.attempt.pod
-    pods_in_the_way = pods_named((cause.pod for cause in cause_by_node.values()), evidence)
+    pods_in_the_way = look_up_pods((cause.pod for cause in cause_by_node.values()), evidence)
     owner = evidence.template_owner
     if len(topology_keys) != 1 or owner is None:
         return 0
@@ -242,7 +254,7 @@ def _count_domains_if_too_few(evidence: Evidence) -> int:
     key = topology_keys.pop()
     # The new replicas repel each other only if their rule selects the new pod itself.
     terms = (term for term in view.affinity.required_anti if term.topology_key == key)
-    if not any(matches(term, view, evidence.cluster) for term in terms):
+    if not any(term_selects_pod(term, view, evidence.cluster) for term in terms):
         return 0
     domain_count = len({evidence.cluster.nodes[node].labels.get(key) for node in cause_by_node})
     return domain_count if domain_count < owner.replicas else 0
@@ -254,7 +266,7 @@ def _is_plain_room(cause: Cause) -> bool:
     Any pod that ends could free that, unlike a GPU or a host port.
     """
     if isinstance(cause, InsufficientResource):
-        return not is_extended(cause.resource)
+        return not is_extended_resource(cause.resource)
     return isinstance(cause, TooManyPods)
 
 
@@ -289,7 +301,10 @@ def seconds_overdue(pods: Iterable[Pod], evidence: Evidence) -> dict[str, int]:
     """Return the seconds since each pod's grace period ended; negative if it has not ended yet."""
     # A pod's deletionTimestamp is the time at which its grace period ends.
     calendar = evidence.cluster.calendar
-    return {pod.key: -(calendar.seconds(pod.metadata.deletion_timestamp) or 0) for pod in pods}
+    return {
+        pod.key: -(calendar.seconds_from_start(pod.metadata.deletion_timestamp) or 0)
+        for pod in pods
+    }
 
 
 class TerminationStuck(Diagnosis):
@@ -382,7 +397,7 @@ class WaitsForTermination(Diagnosis):
     def reason(self, evidence: Evidence) -> str:
         have = inflect(len(self.pods), "has", "have")
         pods = name_pods(self.pods, evidence)
-        return f"it fits {best_names(self.nodes)} once {pods} {have} terminated"
+        return f"it fits {join_best_node_names(self.nodes)} once {pods} {have} terminated"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         pods = [evidence.snapshot.all(Pod)[key] for key in self.pods]
@@ -396,7 +411,7 @@ class WaitsForTermination(Diagnosis):
 
     def outlook(self, evidence: Evidence) -> Outlook:
         outcome = evidence.waiting_outcome
-        simulated = outlook_of(outcome) if outcome is not None else None
+        simulated = simulated_outlook(outcome) if outcome is not None else None
         return simulated or waiting_outlook(
             inflect(len(self.pods), "the terminating pod is gone", "the terminating pods are gone")
         )
@@ -435,7 +450,7 @@ class NominationOutdated(Diagnosis):
         cause = evidence.nomination.then[0]  # the first cause that remains without the victims
         pods = name_pods((victim.pod.key for victim in victims), evidence)
         without = f", even without {pods}" if victims else ""
-        groups = groups_of([self.node], evidence)
+        groups = rejection_groups_of([self.node], evidence)
         if cause.code == InsufficientResource.code:
             resource = cause.facts["resource"]
             free = cause.facts["allocatable"] - cause.facts["used"]

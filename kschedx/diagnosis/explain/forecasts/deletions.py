@@ -2,7 +2,7 @@
 
 A node rejects a pod for one or more *causes*, such as too little free cpu or a host port in use.
 For each cause, this module proposes a few pods whose deletion would remove it. These are only
-guesses, which the caller tests by replaying the scheduler. `claims_left_behind` then checks that
+guesses, which the caller tests by replaying the scheduler. `claims_to_give_up` then checks that
 the replacements of the deleted pods would still get nodes.
 """
 
@@ -27,7 +27,7 @@ from kschedx.model.api.storage import (
 )
 from kschedx.model.cluster.claims import (
     bound_volumes,
-    is_own_claim,
+    is_claim_named_after,
     recreate_unbound,
     storage_class_name,
     volume_of,
@@ -37,19 +37,19 @@ from kschedx.model.cluster.node_kinds import (
     is_serverless,
 )
 from kschedx.model.cluster.ownership import (
+    is_created_after,
     is_one_per_node,
     ordinal_of,
-    waits_for,
     workload_kind,
 )
 from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.restart_groups import stopped_with
+from kschedx.model.cluster.restart_groups import pods_stopped_with
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.neighbours import (
-    NoPodToBeNear,
-    PodToBeApartFrom,
+    PodAffinityNotMet,
+    PodAntiAffinityConflict,
     RepelledByPod,
     SkewTooLarge,
 )
@@ -112,7 +112,7 @@ def deletion_candidates(attempt: Attempt, cluster: ClusterView) -> list[tuple[De
     return _smallest_sets(attempt, cluster, lower_priority_deletions)
 
 
-def suspects(attempt: Attempt, cluster: ClusterView) -> list[tuple[str, ...]]:
+def indirect_blockers(attempt: Attempt, cluster: ClusterView) -> list[tuple[str, ...]]:
     """Return sets of pods that block the pod in ways that a node's free resources do not show.
 
     Such pods hold devices that the pod needs. Or they run on another node than the one that they
@@ -304,9 +304,9 @@ def _host_port_deletions(
 
 def _device_deletions(cause: NoDevices, rejection: PodAndRejectingNode) -> Iterator[Deletion]:
     """Yield the deletions that free enough DRA devices, if exactly one request lacks devices."""
-    if cause.stopped_at is not None or len(cause.lacking) != 1:
+    if cause.stopped_at is not None or len(cause.unmet_requests) != 1:
         return
-    request = cause.lacking[0]
+    request = cause.unmet_requests[0]
     from kschedx.replay.engine.causes.device_findings import InUse
 
     # For each group of devices in use: the pods that hold it, and its number of devices.
@@ -339,7 +339,7 @@ _PROPOSER_BY_CAUSE: Final[ByClass[Callable[[Any, PodAndRejectingNode], Iterable[
     DiskInUse: lambda cause, rejection: _delete_only_conflict((cause.pod,), 1, rejection),
     NO_DEVICES: _device_deletions,
     SkewTooLarge: _skew_deletions,
-    PodToBeApartFrom: lambda cause, rejection: _delete_only_conflict(
+    PodAntiAffinityConflict: lambda cause, rejection: _delete_only_conflict(
         (cause.pod,), cause.count, rejection
     ),
     RepelledByPod: lambda cause, rejection: _delete_only_conflict(
@@ -349,7 +349,7 @@ _PROPOSER_BY_CAUSE: Final[ByClass[Callable[[Any, PodAndRejectingNode], Iterable[
 """The function that proposes deletions for each type of cause. Other causes get no proposals."""
 
 
-def claims_left_behind(
+def claims_to_give_up(
     keys: Sequence[str], pod: Pod, cluster: ClusterView, placed: ClusterView, scheduler: Scheduler
 ) -> tuple[str, ...] | None:
     """Return the claims that deleted pods must give up, so that their replacements get nodes.
@@ -360,7 +360,7 @@ def claims_left_behind(
     An empty result means that no claim has to be given up. None means that the deletion is no
     solution, mostly because a replacement would get no node even with new, empty claims.
     """
-    if pod.key in stopped_with(keys, cluster.snapshot):
+    if pod.key in pods_stopped_with(keys, cluster.snapshot):
         return None  # the pod's whole group would start again, and meet the same problem
     deleted = [view.pod for key in keys if (view := cluster.find(key)) is not None]
     if not any(victim.metadata.controller and not victim.terminating for victim in deleted):
@@ -375,7 +375,7 @@ def claims_left_behind(
     after = with_empty_claims(claims, placed).without_pods([pod.key])
     # `pod` competes with the replacements. It goes ahead only of those that its own StatefulSet
     # creates after it.
-    order = sorted([*deleted, pod], key=lambda other: waits_for(other, pod, after.snapshot))
+    order = sorted([*deleted, pod], key=lambda other: is_created_after(other, pod, after.snapshot))
     return claims if claims and _replacements_fit(order, after, scheduler) else None
 
 
@@ -396,7 +396,9 @@ def pinning_claims(pod: Pod, cluster: ClusterView) -> tuple[str, ...]:
         return ()
     volumes = bound_volumes(pod, cluster.snapshot)
     return tuple(
-        key for key, volume in volumes if volume.spec.node_affinity and is_own_claim(key, pod)
+        key
+        for key, volume in volumes
+        if volume.spec.node_affinity and is_claim_named_after(key, pod)
     )
 
 
@@ -427,7 +429,7 @@ def is_affinity_partner(pod: PodView, other: PodView, cluster: ClusterView) -> b
     return bool(terms) and all(term.matches(namespace, other.labels, labels) for term in terms)
 
 
-def lost_partners(attempt: Attempt, cluster: ClusterView) -> Iterator[PodView]:
+def preempted_affinity_partners(attempt: Attempt, cluster: ClusterView) -> Iterator[PodView]:
     """Yield the pods of lower priority that the pod must run beside, so that preemption fails.
 
     The scheduler's dry run removes all pods of lower priority from a node, including these. It then
@@ -438,7 +440,7 @@ def lost_partners(attempt: Attempt, cluster: ClusterView) -> Iterator[PodView]:
     pod = attempt.pod
     for node, trace in attempt.preemption.still_rejected.items():
         causes = [cause for verdict in trace.verdicts for cause in verdict.causes]
-        if not causes or not all(isinstance(cause, NoPodToBeNear) for cause in causes):
+        if not causes or not all(isinstance(cause, PodAffinityNotMet) for cause in causes):
             continue
         for other in cluster.nodes[node].pods:
             if other.priority < pod.priority and is_affinity_partner(pod, other, cluster):

@@ -13,7 +13,7 @@ from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.scheduling import PREEMPT_NEVER, PriorityClass
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.mutations.new_pod import recreated
+from kschedx.model.cluster.mutations.new_pod import recreated_pod
 from kschedx.model.cluster.ownership import (
     ends_by_itself,
     is_one_per_node,
@@ -77,7 +77,7 @@ class PriorityReplay(Record):
 
     def attempt(self, higher: Priority) -> Attempt:
         """Replay the pod as if it had been created with the `higher` priority."""
-        new_pod = recreated(self.pod, self.cluster.snapshot)
+        new_pod = recreated_pod(self.pod, self.cluster.snapshot)
         cluster = higher.with_class(self.cluster)
         policy = cluster.snapshot.all(PriorityClass)[higher.class_name].preemption_policy
         raised_pod = new_pod.as_replacement().with_spec(
@@ -102,7 +102,7 @@ class PriorityReplay(Record):
             if has_same_owner and other.spec.node_name and other.key != self.pod.key:
                 yield other
 
-    def above(self, attempt: Attempt, usable: Sequence[str]) -> list[Priority]:
+    def priorities_to_try(self, attempt: Attempt, usable: Sequence[str]) -> list[Priority]:
         """Return the priorities to try for the pod of `attempt`, the lowest first.
 
         `usable` are the nodes on which the pod could preempt.
@@ -112,25 +112,25 @@ class PriorityReplay(Record):
             return [*priorities[:_MAX_PRIORITIES], priorities[-1]]
         return priorities
 
-    def lowest(self, priorities: Sequence[Priority]) -> HelpfulPriority | None:
+    def lowest_helpful(self, priorities: Sequence[Priority]) -> HelpfulPriority | None:
         """Return the first of the ascending `priorities` with which the pod preempts, or None."""
         if not priorities:
             return None
-        if (chosen := chosen_in(self.attempt(priorities[0]))) is not None:
+        if (chosen := chosen_preemption(self.attempt(priorities[0]))) is not None:
             return priorities[0], chosen
         if len(priorities) == 1:
             return None
         # If the highest does not help, those in between need no replay.
-        chosen_with_highest = chosen_in(self.attempt(priorities[-1]))
+        chosen_with_highest = chosen_preemption(self.attempt(priorities[-1]))
         if chosen_with_highest is None:
             return None
         for priority in priorities[1:-1]:
-            if (chosen := chosen_in(self.attempt(priority))) is not None:
+            if (chosen := chosen_preemption(self.attempt(priority))) is not None:
                 return priority, chosen
         return priorities[-1], chosen_with_highest
 
 
-def chosen_in(attempt: Attempt) -> PreemptionCandidate | None:
+def chosen_preemption(attempt: Attempt) -> PreemptionCandidate | None:
     """Return the node and victims that the preemption dry run chooses; None if it finds none."""
     preemption = attempt.preemption
     return preemption.candidates[preemption.best[0]] if preemption and preemption.best else None

@@ -1,10 +1,10 @@
 """Tests whether a Pending pod would fit if certain other pods were gone.
 
-`summarize` reports what the scheduler's own preemption would do. `what_if` computes the scheduler's
-decision again for a copy of the cluster that lacks some pods: the terminating ones, the old pods of
-the pod's own rollout, or pods of lower priority that a person could delete. An `Attempt` is the
-result of one such scheduling cycle, and its `winners` are the best nodes that fit. The docstrings
-of the result classes are published in the JSON schemas.
+`summarize_preemption` reports what the scheduler's own preemption would do. `evaluate_what_ifs`
+computes the scheduler's decision again for a copy of the cluster that lacks some pods: the
+terminating ones, the old pods of the pod's own rollout, or pods of lower priority that a person
+could delete. An `Attempt` is the result of one such scheduling cycle, and its `winners` are the
+best nodes that fit. The docstrings of the result classes are published in the JSON schemas.
 """
 
 from __future__ import annotations
@@ -19,9 +19,9 @@ from kschedx.base.record import Record, field, replace
 from kschedx.base.words import format_count, inflect, join_names
 from kschedx.base.work import extra_work_limit
 from kschedx.diagnosis.explain.forecasts.deletions import (
-    claims_left_behind,
+    claims_to_give_up,
     deletion_candidates,
-    lost_partners,
+    preempted_affinity_partners,
 )
 from kschedx.diagnosis.explain.forecasts.waiting import WaitingSimulations
 from kschedx.model.api.node import UNSCHEDULABLE
@@ -37,14 +37,14 @@ from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.printed_commands import kschedx
 from kschedx.model.cluster.references import ObjectName, PodReference, TerminatingPod
 from kschedx.model.cluster.views import ClusterView
-from kschedx.model.ecosystem.taints import STARTING, UNHEALTHY, UNREACHABLE
+from kschedx.model.ecosystem.taints import STARTUP_SUFFIXES, UNHEALTHY, UNREACHABLE
 from kschedx.replay.engine.attempt import Attempt, Preemption, PreemptionCandidate
 from kschedx.replay.engine.causes.cause import Cause, FilterResult
 from kschedx.replay.engine.causes.legacy import UnhealthyNode
 from kschedx.replay.engine.causes.placement import NodeCordoned, UntoleratedTaint
 from kschedx.replay.engine.scheduler import Ability, Scheduler
 from kschedx.replay.engine.traces import Traces
-from kschedx.replay.simulate.experiment import Wanted
+from kschedx.replay.simulate.experiment import WantedOutcome
 from kschedx.replay.simulate.placing import quick_attempt
 
 _MAX_DELETION_TRIALS: Final = 6
@@ -168,7 +168,7 @@ class PreemptionSummary(Record):
             yield f"evicting pods does not help on {format_count(self.not_helpful_count, 'node')}"
 
 
-def summarize(attempt: Attempt, cluster: ClusterView) -> PreemptionSummary | None:
+def summarize_preemption(attempt: Attempt, cluster: ClusterView) -> PreemptionSummary | None:
     """Summarize whether preemption would help the pod in this scheduling attempt.
 
     Return None if the attempt has no preemption dry run, or ended before any node was checked.
@@ -317,7 +317,7 @@ class ByHand(Record):
         cls, pods: tuple[str, ...], nodes: NodeNames, attempt: Attempt, cluster: ClusterView
     ) -> ByHand:
         """Create the result, and fill in `near` for the first of the `nodes`."""
-        partners = lost_partners(attempt, cluster)
+        partners = preempted_affinity_partners(attempt, cluster)
         near = tuple(partner.key for partner in partners if partner.pod.spec.node_name == nodes[0])
         return cls(pods, nodes, near)
 
@@ -340,11 +340,11 @@ class WhatIf(Record):
         return frozenset((*self.preempts_on, *self.fits_on))
 
 
-NOTHING = WhatIf()
+NO_WHAT_IF = WhatIf()
 """The result if no what-if applies."""
 
 
-def outdated(attempt: Attempt, waiting: WaitingSimulations) -> Outdated | None:
+def simulate_recreating_outdated(attempt: Attempt, waiting: WaitingSimulations) -> Outdated | None:
     """Simulate deleting a stuck StatefulSet pod that has an old revision, so that it is recreated.
 
     Return None if the pod is no such pod, if the StatefulSet would replace it anyway, or if the new
@@ -378,12 +378,12 @@ def outdated(attempt: Attempt, waiting: WaitingSimulations) -> Outdated | None:
         # Below the partition, a pod is recreated at the old revision. So lower the partition too.
         experiment = replace(experiment, item=experiment.item.with_partition(index))
     else:
-        without_deletion = experiment.outcome(Wanted.ANY)
+        without_deletion = experiment.outcome(WantedOutcome.ANY)
         if without_deletion.reaches_goal or without_deletion.not_checked:
             return None
 
     cluster = waiting.cluster.without_objects(Pod, deleted_keys)
-    outcome = replace(experiment, snapshot=cluster.snapshot).outcome(Wanted.ANY)
+    outcome = replace(experiment, snapshot=cluster.snapshot).outcome(WantedOutcome.ANY)
     if not outcome.nodes or (outcome.stop and outcome.stop.pod == pod.key):
         return None
     return Outdated(
@@ -398,10 +398,10 @@ def outdated(attempt: Attempt, waiting: WaitingSimulations) -> Outdated | None:
     )
 
 
-def what_if(attempt: Attempt, cluster: ClusterView, scheduler: Scheduler) -> WhatIf:
+def evaluate_what_ifs(attempt: Attempt, cluster: ClusterView, scheduler: Scheduler) -> WhatIf:
     """Test whether a pod that fits no node would fit if certain other pods were gone."""
     if attempt.held is not None or attempt.prefilter is not None or attempt.winners:
-        return NOTHING
+        return NO_WHAT_IF
 
     def place(pod: PodView, cluster: ClusterView) -> tuple[str, ...]:
         return scheduler.place(pod, cluster).winners
@@ -427,7 +427,7 @@ def deadlock_of(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> Dea
 def may_recover(cause: Cause) -> bool:
     """Return whether the cause is that a node is cordoned, unhealthy or starting."""
     if isinstance(cause, UntoleratedTaint):
-        return cause.key.startswith(UNHEALTHY) or cause.key.endswith(STARTING)
+        return cause.key.startswith(UNHEALTHY) or cause.key.endswith(STARTUP_SUFFIXES)
     return isinstance(cause, (NodeCordoned, UnhealthyNode))
 
 
@@ -545,7 +545,7 @@ def _find_manual_deletion(
             placed = scheduler.bind(retry.pod, freed, retry.winners[0])
             # The deletion is no solution if it only leaves other pods without a node.
             replacements_fit = all(
-                claims_left_behind(deletion.pods, pod, cluster, placed, scheduler) is not None
+                claims_to_give_up(deletion.pods, pod, cluster, placed, scheduler) is not None
                 for deletion in deletions
             )
             if replacements_fit:

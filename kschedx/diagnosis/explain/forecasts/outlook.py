@@ -15,7 +15,7 @@ from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.if_pods_leave import PreemptionVerdict
 from kschedx.diagnosis.explain.rejections.blockers import is_cordon
 from kschedx.diagnosis.explain.situation import LACKS_A_NODE, Situation
-from kschedx.diagnosis.rows.outcomes import growth, scheduled_pods
+from kschedx.diagnosis.rows.outcomes import describe_added_nodes, describe_scheduled_pods
 from kschedx.model.api.meta import Object
 from kschedx.model.api.quantity import PODS
 from kschedx.model.cluster.needs import Need, NeedKind
@@ -23,7 +23,7 @@ from kschedx.model.cluster.ownership import ends_by_itself, pods_of, rollable_ow
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.surroundings import has_unknown_event
 from kschedx.model.cluster.views import ClusterView
-from kschedx.model.cluster.workload_progress import outdated
+from kschedx.model.cluster.workload_progress import outdated_pod_keys
 from kschedx.replay.autoscalers.scale_up import Obstacle
 from kschedx.replay.engine.causes.room import InsufficientResource
 from kschedx.replay.simulate.outcome import Outcome
@@ -43,7 +43,7 @@ class Trend(enum.Enum):
 class Outlook(Record):
     """What happens if nobody acts.
 
-    A promise that the problem ends needs a simulation, so only `outlook_of` may make one.
+    A promise that the problem ends needs a simulation, so only `simulated_outlook` may make one.
     """
 
     trend: Trend
@@ -77,7 +77,7 @@ After any other failure, the next try may never succeed, so the outlook is unkno
 """
 
 
-def outlook_of(outcome: Outcome, *, has_joined: bool = False) -> Outlook | None:
+def simulated_outlook(outcome: Outcome, *, has_joined: bool = False) -> Outlook | None:
     """Return the outlook from a simulation in which nobody acts.
 
     Return None if no pod is known to get a node. `has_joined` is whether a new node has registered
@@ -87,17 +87,17 @@ def outlook_of(outcome: Outcome, *, has_joined: bool = False) -> Outlook | None:
     if outcome.not_checked or not outcome.best.placed:
         return None
     if outcome.best.placed < outcome.waiting:
-        return Outlook(Trend.ENDS_IN_PART, scheduled_pods(outcome))
+        return Outlook(Trend.ENDS_IN_PART, describe_scheduled_pods(outcome))
     if outcome.placed < outcome.waiting:
-        return Outlook(Trend.MAY_END, f"depending on timing, {scheduled_pods(outcome)}")
+        return Outlook(Trend.MAY_END, f"depending on timing, {describe_scheduled_pods(outcome)}")
     trend = Trend.ENDS if outcome.best.reaches_goal else Trend.ENDS_IN_PART
     if outcome.victims:
-        return Outlook(trend, f"after preemption, {scheduled_pods(outcome)}")
+        return Outlook(trend, f"after preemption, {describe_scheduled_pods(outcome)}")
     if has_joined and outcome.added_count == outcome.best.added_count == 1:
-        return Outlook(trend, f"once the new node has started, {scheduled_pods(outcome)}")
-    if new_nodes_clause := growth(outcome):
-        return Outlook(trend, f"{new_nodes_clause}, and {scheduled_pods(outcome)}")
-    return Outlook(trend, scheduled_pods(outcome))
+        return Outlook(trend, f"once the new node has started, {describe_scheduled_pods(outcome)}")
+    if new_nodes_clause := describe_added_nodes(outcome):
+        return Outlook(trend, f"{new_nodes_clause}, and {describe_scheduled_pods(outcome)}")
+    return Outlook(trend, describe_scheduled_pods(outcome))
 
 
 def default_outlook(evidence: Evidence) -> Outlook | None:
@@ -107,7 +107,7 @@ def default_outlook(evidence: Evidence) -> Outlook | None:
     preemption = evidence.preemption
     verdict = preemption.verdict if preemption is not None else None
     has_joined = scale_up is not None and scale_up.has_joined
-    if outcome is not None and (simulated := outlook_of(outcome, has_joined=has_joined)):
+    if outcome is not None and (simulated := simulated_outlook(outcome, has_joined=has_joined)):
         return simulated
 
     # Without a simulated result, say what the pod waits for, and promise nothing.
@@ -135,12 +135,12 @@ def old_pods_outlook(evidence: Evidence) -> Iterator[str]:
     """Yield a sentence on the Ready pods of older revisions, if a new pod is Pending."""
     pod = evidence.pod
     snapshot = evidence.snapshot
-    if evidence.subject is not None or not (evidence.exists and pod.pending) or pod.terminating:
+    if evidence.subject is not None or not (evidence.pod_exists and pod.pending) or pod.terminating:
         return
     if (owner := rollable_owner(pod, snapshot)) is None:
         return
     pods = pods_of(snapshot, owner)
-    old_keys = outdated(owner, pods, snapshot)
+    old_keys = outdated_pod_keys(owner, pods, snapshot)
     count = sum(other.ready and other.key in old_keys for other in pods)
     if count and pod.key not in old_keys:
         yield f"{format_count(count, 'old pod')} {inflect(count, 'keeps', 'keep')} serving."
@@ -168,7 +168,7 @@ def job_in_the_way(evidence: Evidence) -> str:
         return ""
     for node in shortage.nodes:
         job_pods = evidence.cluster.cached_for_pods(_pods_that_end, node)
-        if job_pods and _frees_enough(job_pods, shortage.lacks(node)):
+        if job_pods and _frees_enough(job_pods, shortage.lacking_on(node)):
             largest = max(job_pods, key=lambda pod: pod.requests.get(shortage.resource, 0))
             return evidence.workload_of(largest.pod)
     return ""
@@ -193,7 +193,7 @@ def controller_need(evidence: Evidence, *objects: Object, certain: bool = False)
 
     The wait counts from the moment at which the pod and all `objects` existed.
     """
-    waited = evidence.lasted(objects)
+    waited = evidence.seconds_together_with(objects)
     return Need(NeedKind.PODS, "kube-controller-manager", waited=waited, certain=certain)
 
 

@@ -2,7 +2,8 @@
 
 The results are *rows*, the labelled lines of an answer, such as "Preemption: cannot help now: no
 pod there has a lower priority". A row that is a *detail* is shown only with `--details`. In the
-`Evidence` about a pod, `left` has the nodes that the pod may use, grouped by why they reject it.
+`Evidence` about a pod, `remaining_groups` has the nodes that the pod may use, grouped by why they
+reject it.
 """
 
 from collections.abc import Iterable, Iterator
@@ -14,7 +15,7 @@ from kschedx.diagnosis.explain.autoscaling.refusal import refusal_clause
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.higher_priority import HelpfulPriority, PriorityReplay
 from kschedx.diagnosis.explain.forecasts.if_pods_leave import ByHand, PreemptionVerdict
-from kschedx.diagnosis.explain.forecasts.victims_fate import Fate, fate_of
+from kschedx.diagnosis.explain.forecasts.victims_fate import Fate, fate_of_victims
 from kschedx.diagnosis.explain.history.change import Suspect
 from kschedx.diagnosis.explain.rejections.funnel import FunnelStage
 from kschedx.diagnosis.explain.situation import Situation
@@ -29,8 +30,8 @@ from kschedx.model.snapshot.unknown_fields import PRIORITY
 from kschedx.replay.engine.attempt import PreemptionCandidate
 from kschedx.replay.engine.causes.claims import StorageExhausted
 from kschedx.replay.engine.causes.neighbours import (
-    NoPodToBeNear,
-    PodToBeApartFrom,
+    PodAffinityNotMet,
+    PodAntiAffinityConflict,
     RepelledByPod,
     SkewTooLarge,
 )
@@ -49,7 +50,7 @@ _PRIORITY_DEPENDENT_VERDICTS: Final = (
     PreemptionVerdict.NOT_ELIGIBLE,
 )
 """The results of a preemption dry run that another PriorityClass may change."""
-_CAUSES_BEYOND_EVICTION: Final = (NoPodToBeNear, SkewTooLarge, StorageExhausted)
+_CAUSES_BEYOND_EVICTION: Final = (PodAffinityNotMet, SkewTooLarge, StorageExhausted)
 """The causes about capacity or other pods that nobody expects an eviction to remove."""
 
 
@@ -82,7 +83,9 @@ def _is_blocked_by_pods(evidence: Evidence) -> bool:
     if (shortage := evidence.shortage) is not None and shortage.too_small and not shortage.others:
         return False
     groups = (
-        group for group in evidence.left if not isinstance(group.cause, _CAUSES_BEYOND_EVICTION)
+        group
+        for group in evidence.remaining_groups
+        if not isinstance(group.cause, _CAUSES_BEYOND_EVICTION)
     )
     return any(group.stage in (FunnelStage.NEIGHBOURS, FunnelStage.CAPACITY) for group in groups)
 
@@ -121,7 +124,7 @@ def _no_preemption_rows(evidence: Evidence) -> Iterator[Row]:
         yield Row(Label.UNSURE, preemption.why_not)
     elif by_hand is not None:
         pods = name_pods(by_hand.pods, evidence)
-        why = why_by_hand(by_hand, evidence)
+        why = why_not_preempted(by_hand, evidence)
         yield _preemption_row(f"it would fit {by_hand.nodes[0]} without {pods}, but {why}")
     elif nodes := evidence.what_if.preempts_on:
         yield _preemption_row(f"can help once {join_few_names(nodes, 'or')} can be used again")
@@ -136,13 +139,17 @@ def _no_preemption_rows(evidence: Evidence) -> Iterator[Row]:
 
 
 def _lacks_room(evidence: Evidence) -> bool:
-    return any(group.stage is FunnelStage.CAPACITY for group in evidence.left)
+    return any(group.stage is FunnelStage.CAPACITY for group in evidence.remaining_groups)
 
 
 def may_need_priority(evidence: Evidence) -> bool:
     """Return whether the pod lacks capacity that is held by pods which it may not preempt."""
     preemption = evidence.preemption
-    if not (evidence.waiting and preemption and preemption.verdict in _PRIORITY_DEPENDENT_VERDICTS):
+    if not (
+        evidence.waiting_simulations
+        and preemption
+        and preemption.verdict in _PRIORITY_DEPENDENT_VERDICTS
+    ):
         return False
     if evidence.pod.status.nominated_node_name:  # it waits for its victims
         return False
@@ -152,10 +159,12 @@ def may_need_priority(evidence: Evidence) -> bool:
 
 def lowest_priority_that_helps(evidence: Evidence) -> HelpfulPriority | None:
     """Return the lowest priority with which the pod preempts; None if no priority helps."""
-    assert evidence.waiting is not None
-    scheduler = evidence.waiting.control_plane.scheduler_for(evidence.pod)
+    assert evidence.waiting_simulations is not None
+    scheduler = evidence.waiting_simulations.control_plane.scheduler_for(evidence.pod)
     replay = PriorityReplay(evidence.pod, evidence.cluster, scheduler)
-    return replay.lowest(replay.above(evidence.attempt, evidence.funnel.remaining_nodes))
+    return replay.lowest_helpful(
+        replay.priorities_to_try(evidence.attempt, evidence.funnel.remaining_nodes)
+    )
 
 
 def priority_row(
@@ -169,9 +178,9 @@ def priority_row(
     """
     if helpful is None:
         return _preemption_row("no priority would change that")
-    assert evidence.waiting is not None
+    assert evidence.waiting_simulations is not None
     higher, chosen = helpful
-    control_plane = evidence.waiting.control_plane
+    control_plane = evidence.waiting_simulations.control_plane
     priority = higher.class_words if higher.priority_class else "a higher priority"
     victims = name_pods((victim.key for victim in chosen.victims), evidence)
     eviction = f"with {priority}, it would evict {victims}"
@@ -180,7 +189,7 @@ def priority_row(
         # The victims' fate is left open, because a rollout may not replace an old pod.
         return _preemption_row(eviction)
     raised_pod = evidence.cluster.view(evidence.pod.with_spec(priority=higher.priority))
-    worst = fate_of(raised_pod, chosen, evidence.cluster, control_plane)
+    worst = fate_of_victims(raised_pod, chosen, evidence.cluster, control_plane)
     if worst.fate is Fate.UNKNOWN:
         return _preemption_row(eviction)
 
@@ -231,12 +240,12 @@ def _cannot_help_row(why: str) -> Row:
 
 def _blocks_itself(evidence: Evidence) -> bool:
     """Return whether only pods of the pod's own workload are in its way, and capacity is not."""
-    groups = [group for group in evidence.left if group.stage >= FunnelStage.NEIGHBOURS]
+    groups = [group for group in evidence.remaining_groups if group.stage >= FunnelStage.NEIGHBOURS]
     if any(group.stage is FunnelStage.CAPACITY for group in groups):
         return False
     pods = evidence.snapshot.all(Pod)
     return evidence.situation is Situation.ROLLOUT_DEADLOCK or all(
-        isinstance(cause, PodToBeApartFrom | RepelledByPod)
+        isinstance(cause, PodAntiAffinityConflict | RepelledByPod)
         and cause.pod in pods
         and evidence.workload_of(pods[cause.pod]) == evidence.workload_of(evidence.pod)
         for group in groups
@@ -272,7 +281,7 @@ def _why_no_victims(evidence: Evidence) -> str:
     nodes = [node for node in preemption.no_victims if node in usable_nodes]
     if not nodes:
         is_full = evidence.situation is Situation.FULL_NOW
-        return _KEEPS_DEVICES if is_full and evidence.only_left(NO_DEVICES.if_loaded) else ""
+        return _KEEPS_DEVICES if is_full and evidence.common_causes(NO_DEVICES.if_loaded) else ""
     # If the input hides the priorities of pods, only the real scheduler's message can confirm that
     # none is lower.
     is_assumed = evidence.pod.priority > 0 and PRIORITY in evidence.snapshot.unknown_fields_in(Pod)
@@ -282,14 +291,14 @@ def _why_no_victims(evidence: Evidence) -> str:
     return f"no pod {where} has a lower priority"
 
 
-def why_by_hand(by_hand: ByHand, evidence: Evidence) -> str:
+def why_not_preempted(by_hand: ByHand, evidence: Evidence) -> str:
     """Explain why preemption does not evict pods whose manual deletion would let the pod fit."""
     if why := why_not_tried(evidence):
         return why
     if by_hand.near:
         return (
             "the scheduler's dry run first removes all pods of lower priority, "
-            f"including {evidence.names(by_hand.near)}, which this pod must run next to"
+            f"including {evidence.join_short_names(by_hand.near)}, which this pod must run next to"
         )
     if evidence.causes.on_nodes(NO_DEVICES.if_loaded):
         return _KEEPS_DEVICES

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from kschedx.diagnosis.explain.history.culprit import Culprit
 
 
-def has_claim_to_priority(
+def deserves_priority(
     pod: Pod, snapshot: Snapshot, culprit: "Culprit | None", *, waits_for_old_pods: bool
 ) -> bool:
     """Return whether another pod took the place of `pod`, or a volume ties `pod` to its nodes.

@@ -8,7 +8,7 @@ import enum
 from typing import Final
 
 from kschedx.base.record import Record
-from kschedx.diagnosis.explain.forecasts.higher_priority import chosen_in
+from kschedx.diagnosis.explain.forecasts.higher_priority import chosen_preemption
 from kschedx.model.cluster.ownership import owner_of
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.views import ClusterView
@@ -39,7 +39,7 @@ class VictimsFate(Record):
     """The number of victims that have this fate."""
 
 
-def fate_of(
+def fate_of_victims(
     pod: PodView, chosen: PreemptionCandidate, cluster: ClusterView, control_plane: ControlPlane
 ) -> VictimsFate:
     """Return the worst fate among the victims that `pod` evicts on the `chosen` node.
@@ -65,6 +65,6 @@ def fate_of(
             cluster = cluster.with_pod_on(replacement, attempt.winners[0])
             fates.append(Fate.FITS)
         else:
-            fates.append(Fate.PREEMPTS if chosen_in(attempt) else Fate.NO_NODE)
+            fates.append(Fate.PREEMPTS if chosen_preemption(attempt) else Fate.NO_NODE)
     worst = next((fate for fate in Fate if fate in fates), Fate.UNKNOWN)
     return VictimsFate(worst, fates.count(worst))

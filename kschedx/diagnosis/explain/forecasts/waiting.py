@@ -11,7 +11,12 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.ownership import Owner, owner_of
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.simulate.control_plane import ControlPlane
-from kschedx.replay.simulate.experiment import Experiment, Wanted, after_waiting, is_too_varied
+from kschedx.replay.simulate.experiment import (
+    Experiment,
+    WantedOutcome,
+    has_too_many_pod_sizes,
+    simulate_waiting,
+)
 from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.world import World
 
@@ -28,17 +33,17 @@ class WaitingSimulations:
         """Return the setup of a simulation for the pod's workload, without running it."""
         return Experiment.of(self.control_plane, self.cluster.snapshot, pod)
 
-    def of(self, pod: Pod) -> Outcome | None:
+    def outcome_for(self, pod: Pod) -> Outcome | None:
         """Simulate how far the pod's workload gets; None if that takes too much work."""
         key = owner_of(pod.metadata) or pod.key
         if key not in self._outcome_by_owner:
             # `Allowance` silently ends its block once the work is used up. None then stays cached.
             self._outcome_by_owner[key] = None
             with Allowance(SearchKind.ROLLOUT_OF_FIX):
-                self._outcome_by_owner[key] = self.experiment(pod).outcome(Wanted.ANY)
+                self._outcome_by_owner[key] = self.experiment(pod).outcome(WantedOutcome.ANY)
         return self._outcome_by_owner[key]
 
-    def among_all(self, pod: Pod, group: frozenset[str] = frozenset()) -> Outcome | None:
+    def shared_outcome_for(self, pod: Pod, group: frozenset[str] = frozenset()) -> Outcome | None:
         """Like `of`, but read the outcome from one simulation that all workloads share.
 
         If `group` has the keys of pods, the outcome is about those instead of the pod's workload.
@@ -50,6 +55,6 @@ class WaitingSimulations:
     @cached_property
     def _shared_simulation(self) -> World | None:
         """The final state of the shared simulation; None if it would take too much work."""
-        if is_too_varied(self.cluster, self.control_plane.scheduler):
+        if has_too_many_pod_sizes(self.cluster, self.control_plane.scheduler):
             return None
-        return after_waiting(self.control_plane, self.cluster.snapshot)
+        return simulate_waiting(self.control_plane, self.cluster.snapshot)

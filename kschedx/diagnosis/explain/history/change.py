@@ -13,7 +13,7 @@ from kschedx.base.record import Record, replace
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.quantity import Quantity, format_amounts, full_amount, is_quantity
+from kschedx.model.api.quantity import Quantity, format_amounts, is_quantity, unbounded_amount
 from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.cluster.clock import Calendar, age_of, format_nearest, format_roughly
 from kschedx.model.cluster.references import ObjectName
@@ -73,7 +73,7 @@ class RecentChange(Record):
         """The change as a clause, such as "Deployment ops/crawler grew from 3 to 8 replicas"."""
         return f"{self.who} {self.what}"
 
-    def dated(self, time: str | None, calendar: Calendar) -> Self:
+    def with_time(self, time: str | None, calendar: Calendar) -> Self:
         """Return a copy with this time and its age in words; unchanged if the age is unknown.
 
         Call this only with a time at which the change was certainly made.
@@ -113,7 +113,7 @@ class Suspect(Record):
         return [item for item in (*self.added, *self.earlier) if isinstance(item, Pod)]
 
     @property
-    def is_of_nodes(self) -> bool:
+    def is_node_change(self) -> bool:
         """Whether the changed objects are nodes."""
         return self.change.object.kind == Node.kind_name
 
@@ -122,11 +122,11 @@ class Suspect(Record):
         return replace(self, change=replace(self.change, **fields))
 
 
-def in_one_unit(resource: str, *quantities: Quantity) -> list[str]:
+def format_in_one_unit(resource: str, *quantities: Quantity) -> list[str]:
     """Format amounts of a resource in the same unit, so that they are easy to compare."""
     if not all(map(is_quantity, quantities)):
         return list(map(str, quantities))
-    amounts = [full_amount(resource, quantity) for quantity in quantities]
+    amounts = [unbounded_amount(resource, quantity) for quantity in quantities]
     first, *others = amounts
     unit = Unit.of(resource, first, others)
     texts = [unit.number(amount) for amount in amounts]

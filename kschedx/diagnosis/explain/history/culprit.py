@@ -18,7 +18,7 @@ from kschedx.diagnosis.explain.history.change import ChangeCode, RecentChange, S
 from kschedx.diagnosis.explain.history.limits import LimitChanges
 from kschedx.diagnosis.explain.history.nodes import NodeChanges
 from kschedx.diagnosis.explain.history.period import Period
-from kschedx.diagnosis.explain.history.trials import AdmissionTrial, FitTrial, PastTrial
+from kschedx.diagnosis.explain.history.trials import AdmissionTrial, FitTrial, UndoTrial
 from kschedx.diagnosis.explain.history.workloads import WorkloadChanges
 from kschedx.diagnosis.explain.situation import LACKS_A_NODE
 from kschedx.diagnosis.rows.row import Label, Row
@@ -31,7 +31,7 @@ from kschedx.model.cluster.names import describe_outranking
 from kschedx.model.cluster.ownership import is_one_per_node, job_of_pod, pods_in_namespace, pods_of
 from kschedx.model.cluster.pod_creation import CreationRefusal, SecurityRefusal
 from kschedx.model.cluster.views import ClusterView
-from kschedx.model.cluster.workload_progress import active_pods, outdated
+from kschedx.model.cluster.workload_progress import active_pods, outdated_pod_keys
 from kschedx.model.snapshot.snapshot import Snapshot
 
 MAX_CHANGES: Final = 3
@@ -66,7 +66,7 @@ class Culprit(Record):
         return tuple(suspect.change for suspect in self._with_displacement)
 
     @property
-    def single(self) -> Suspect | None:
+    def sole_suspect(self) -> Suspect | None:
         """The first change, if all changes are of the same object; otherwise None."""
         changed_objects = {suspect.change.object for suspect in self._with_displacement}
         return self._with_displacement[0] if len(changed_objects) == 1 else None
@@ -77,7 +77,7 @@ class Culprit(Record):
         return self.suspects or self._with_displacement
 
     @property
-    def ways_back(self) -> list[tuple[Suspect, ...]]:
+    def undo_alternatives(self) -> list[tuple[Suspect, ...]]:
         """The alternative sets of changes to undo. Undoing all changes of any one set is enough."""
         if all(suspect.change.suffices for suspect in self.causes):
             return [(suspect,) for suspect in self.causes]
@@ -96,8 +96,8 @@ class Culprit(Record):
         is_preemption = any(change.code is ChangeCode.PREEMPTED for change in self.changes)
         if is_preemption or evidence.shortage is None:
             return
-        suspect = self.single
-        if suspect is None or suspect.is_of_nodes or not suspect.pods:
+        suspect = self.sole_suspect
+        if suspect is None or suspect.is_node_change or not suspect.pods:
             return
         other = suspect.pods[0]
         if not is_one_per_node(other) and (clause := describe_outranking(other, evidence.pod)):
@@ -147,7 +147,7 @@ def _shows_history(snapshot: Snapshot) -> bool:
     return not (snapshot.lacks_history or snapshot.unknown or snapshot.has_what_if_changes)
 
 
-def _trial_for(evidence: Evidence) -> PastTrial | None:
+def _trial_for(evidence: Evidence) -> UndoTrial | None:
     """Return the trial that suits the problem; None if no culprit is sought for such a problem."""
     subject = evidence.subject  # set if the evidence is about a whole workload, and not a pod
     if subject is not None:
@@ -158,16 +158,18 @@ def _trial_for(evidence: Evidence) -> PastTrial | None:
         # If the trial passes with nothing undone, kschedx cannot reproduce the recorded refusal.
         return None if trial.passes(()) else trial
     workload = evidence.template_owner or job_of_pod(evidence.pod, evidence.snapshot)
-    simulations = evidence.waiting
-    if not (workload and simulations and evidence.exists and evidence.situation in LACKS_A_NODE):
+    simulations = evidence.waiting_simulations
+    if not (
+        workload and simulations and evidence.pod_exists and evidence.situation in LACKS_A_NODE
+    ):
         return None
-    if evidence.gets_new_node or not evidence.left:
+    if evidence.gets_new_node or not evidence.remaining_groups:
         return None
     return FitTrial(evidence, workload, simulations.control_plane.scheduler_for(evidence.pod))
 
 
 def _search_culprit(
-    trial: PastTrial, period: Period, displacement: Suspect | None
+    trial: UndoTrial, period: Period, displacement: Suspect | None
 ) -> Culprit | None:
     """Return the changes within `period` that are to blame; None if none stands out."""
     evidence = trial.evidence
@@ -196,12 +198,12 @@ def _search_culprit(
 
 
 def _explain_displacement(
-    displacement: Suspect, trial: PastTrial, workloads: WorkloadChanges
+    displacement: Suspect, trial: UndoTrial, workloads: WorkloadChanges
 ) -> Culprit | None:
     """Return the change that has brought all of the displacing pods; None if none is to blame."""
     displacing_keys = {pod.key for pod in displacement.pods}
     explanations = []
-    for suspect in workloads.behind(displacement.pods, trial.workload):
+    for suspect in workloads.changes_behind(displacement.pods, trial.workload):
         if displacing_keys.issubset(pod.key for pod in suspect.pods):
             explanations.append(suspect)
             break
@@ -213,7 +215,7 @@ def _explain_displacement(
 
 
 def _own_change_long_after(
-    blamed: Sequence[Suspect], suspects: Sequence[Suspect], trial: PastTrial
+    blamed: Sequence[Suspect], suspects: Sequence[Suspect], trial: UndoTrial
 ) -> Suspect | None:
     """Return the workload's own change, if it should be blamed instead of the `blamed` changes.
 
@@ -233,7 +235,7 @@ def _came_long_before(others: Sequence[Suspect], own_change: Suspect) -> bool:
     the pod would fit without them.
     """
     for other in others:
-        is_of_other_workload = bool(other.pods) and not (other.is_of_nodes or other.is_own)
+        is_of_other_workload = bool(other.pods) and not (other.is_node_change or other.is_own)
         # The gap is NaN if a time is not known, and the comparison below is then false.
         gap = seconds_between(other.change.time, own_change.change.time)
         if not (is_of_other_workload and gap > _HARMLESS_FOR_SECONDS):
@@ -261,13 +263,13 @@ def _grown_daemons(suspects: Sequence[Suspect], cluster: ClusterView) -> Iterato
             yield suspect.with_change(what=f"grew {join_all(increases)} per pod")
 
 
-def _collect_suspects(trial: PastTrial, workloads: WorkloadChanges) -> Iterator[Suspect]:
+def _collect_suspects(trial: UndoTrial, workloads: WorkloadChanges) -> Iterator[Suspect]:
     """Yield the recent changes that can matter for this kind of trial."""
     evidence = trial.evidence
     workload = trial.workload
     period = workloads.period
     limits = LimitChanges(workload, evidence.cluster, period)
-    own_change = workloads.own_template(workload, evidence)
+    own_change = workloads.own_template_change(workload, evidence)
     if own_change:
         yield own_change
 
@@ -279,7 +281,7 @@ def _collect_suspects(trial: PastTrial, workloads: WorkloadChanges) -> Iterator[
             yield from limits.stricter_security()
         # Other pods of the namespace may have used up a quota.
         pods = pods_in_namespace(evidence.snapshot, workload.namespace)
-        yield from workloads.behind(pods, workload)
+        yield from workloads.changes_behind(pods, workload)
     elif isinstance(trial, FitTrial):
         # A quota cannot keep a pod from a node, but the defaults of a LimitRange can enlarge it.
         for suspect in limits.suspects():
@@ -289,7 +291,7 @@ def _collect_suspects(trial: PastTrial, workloads: WorkloadChanges) -> Iterator[
         yield from node_changes
         if not _is_up_to_autoscaler(evidence):
             changed_nodes = (name for suspect in node_changes for name in suspect.change.nodes)
-            yield from workloads.behind(trial.pods_in_the_way(changed_nodes), workload)
+            yield from workloads.changes_behind(trial.pods_in_the_way(changed_nodes), workload)
 
 
 def _is_up_to_autoscaler(evidence: Evidence) -> bool:
@@ -304,15 +306,17 @@ def _is_up_to_autoscaler(evidence: Evidence) -> bool:
     return is_scaled or scale_up.obstacle is not None or bool(scale_up.retries)
 
 
-def _lacks_only_added_pods(growth: Suspect, trial: PastTrial) -> bool:
+def _lacks_only_added_pods(growth: Suspect, trial: UndoTrial) -> bool:
     """Return whether as many pods have nodes as before `growth`, and no rollout is under way."""
     snapshot = trial.evidence.snapshot
     pods = active_pods(pods_of(snapshot, trial.workload))
     placed = sum(bool(pod.spec.node_name) for pod in pods)
-    return 0 < (growth.replicas or 0) <= placed and not outdated(trial.workload, pods, snapshot)
+    return 0 < (growth.replicas or 0) <= placed and not outdated_pod_keys(
+        trial.workload, pods, snapshot
+    )
 
 
-def _select_blamed(suspects: Sequence[Suspect], trial: PastTrial) -> tuple[Suspect, ...]:
+def _select_blamed(suspects: Sequence[Suspect], trial: UndoTrial) -> tuple[Suspect, ...]:
     """Return the few suspects that are to blame; none if too many would qualify.
 
     These are the changes of which it is enough to undo any one. If there is no such change, they

@@ -38,7 +38,7 @@ _MAX_NODES: Final = 3
 
 def displacement_of(evidence: Evidence) -> Suspect | None:
     """Return the change by which other pods took the place of the pod's predecessor, or None."""
-    if evidence.subject is not None or not (evidence.exists and evidence.left):
+    if evidence.subject is not None or not (evidence.pod_exists and evidence.remaining_groups):
         return None
     return _find_preemption(evidence) or _find_taken_place(evidence)
 
@@ -48,7 +48,7 @@ def _make_suspect(code: ChangeCode, pods: Sequence[Pod], what: str, evidence: Ev
 
     The workload of the first pod counts as the changed object.
     """
-    who = workloads_of(pods, evidence)
+    who = workload_names(pods, evidence)
     kind, name = workload_kind_and_name(pods[0], evidence.snapshot)
     workload = ObjectName(Pod.kind_name if kind == BARE_POD else kind, pods[0].namespace, name)
     nodes = tuple(sorted({pod.spec.node_name for pod in pods} - {""}))
@@ -58,12 +58,12 @@ def _make_suspect(code: ChangeCode, pods: Sequence[Pod], what: str, evidence: Ev
 def _find_preemption(evidence: Evidence) -> Suspect | None:
     """Return the preemption of the pod's predecessor, if events show it and a preemptor exists."""
     preemptions = Preemptions.of(evidence)
-    if preemptions is None or not (preemptions.are_of_predecessor and preemptions.preemptors):
+    if preemptions is None or not (preemptions.include_predecessor and preemptions.preemptors):
         return None
     victims = format_count(len(preemptions.events), "pod")
-    what = f"preempted {victims} of this workload{preemptions.with_classes}"
+    what = f"preempted {victims} of this workload{preemptions.priority_class_phrase}"
     suspect = _make_suspect(ChangeCode.PREEMPTED, preemptions.preemptors, what, evidence)
-    change = suspect.change.dated(preemptions.time, evidence.cluster.calendar)
+    change = suspect.change.with_time(preemptions.time, evidence.cluster.calendar)
     return replace(suspect, change=change)
 
 
@@ -84,7 +84,7 @@ def _find_taken_place(evidence: Evidence) -> Suspect | None:
         if waited > _MAX_GAP_SECONDS:
             what = f"had a pod Pending for {format_nearest(int(waited))}, which {what}"
         suspect = _make_suspect(ChangeCode.PLACE_TAKEN, takers, what, evidence)
-        change = suspect.change.dated(takers[0].status.start_time, cluster.calendar)
+        change = suspect.change.with_time(takers[0].status.start_time, cluster.calendar)
         return replace(suspect, change=replace(change, suffices=True))
     return None
 
@@ -144,7 +144,7 @@ def _time_of_replacement(evidence: Evidence) -> tuple[str, str] | None:
     snapshot = evidence.snapshot
     calendar = evidence.cluster.calendar
     workload = rollable_owner(pod, snapshot)
-    created = calendar.seconds(pod.metadata.creation_timestamp)
+    created = calendar.seconds_from_start(pod.metadata.creation_timestamp)
     kind = workload_kind(pod.metadata.controller)
     # A rollout that needs spare capacity keeps the old pod, so no place has been given up.
     if created is None or (workload is not None and workload.needs_spare_capacity):
@@ -170,6 +170,6 @@ def _is_created_by_rollout(pod: Pod, workload: Rollable, evidence: Evidence) -> 
     return abs(seconds_since_scale_up) > _MAX_GAP_SECONDS
 
 
-def workloads_of(pods: Iterable[Pod], evidence: Evidence) -> str:
+def workload_names(pods: Iterable[Pod], evidence: Evidence) -> str:
     """Return the names of these pods' workloads."""
     return join_few_names(list(dict.fromkeys(map(evidence.workload_of, pods))))

@@ -9,7 +9,12 @@ reconstructed from traces, such as the last applied manifest.
 from collections.abc import Iterator
 
 from kschedx.base.record import Record, replace
-from kschedx.diagnosis.explain.history.change import ChangeCode, RecentChange, Suspect, in_one_unit
+from kschedx.diagnosis.explain.history.change import (
+    ChangeCode,
+    RecentChange,
+    Suspect,
+    format_in_one_unit,
+)
 from kschedx.diagnosis.explain.history.period import Period
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object
@@ -22,7 +27,7 @@ from kschedx.model.cluster.ownership import pods_of
 from kschedx.model.cluster.quotas import counted_resource
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.views import ClusterView
-from kschedx.model.snapshot.admission.pod_security import ENFORCE
+from kschedx.model.snapshot.admission.pod_security import ENFORCE_LABEL
 
 
 class LimitChanges(Record):
@@ -43,7 +48,7 @@ class LimitChanges(Record):
             created = item.metadata.creation_timestamp
             if self.period.includes(created):
                 change = self._undated_change(ChangeCode.CREATED, item, "was created")
-                yield Suspect(change.dated(created, self.cluster.calendar), added=(item,))
+                yield Suspect(change.with_time(created, self.cluster.calendar), added=(item,))
             elif isinstance(item, ResourceQuota):
                 yield from self._quota_suspects(item)
             elif isinstance(item, LimitRange):
@@ -59,7 +64,7 @@ class LimitChanges(Record):
         last_change = last_change_of(item, self.cluster.snapshot)
         if last_change.write is None or not last_change.is_time_certain:
             return change
-        dated = change.dated(last_change.write.time, self.cluster.calendar)
+        dated = change.with_time(last_change.write.time, self.cluster.calendar)
         return replace(dated, manager=last_change.write.manager)
 
     def _quota_suspects(self, quota: ResourceQuota) -> Iterator[Suspect]:
@@ -90,7 +95,9 @@ class LimitChanges(Record):
             # Other writes may lie in between, so the text does not say "lowered from".
             name = min(higher_in_manifest)
             earlier_hard = hard | higher_in_manifest
-            applied, now = in_one_unit(counted_resource(name), higher_in_manifest[name], hard[name])
+            applied, now = format_in_one_unit(
+                counted_resource(name), higher_in_manifest[name], hard[name]
+            )
             what = f"had its {name} set to {now}, below the {applied} of its last applied manifest"
         elif overdrawn:
             what = f"had its {overdrawn[0]} lowered below what is in use"
@@ -126,13 +133,13 @@ class LimitChanges(Record):
         even if nothing records its time.
         """
         namespace = self.cluster.snapshot.get(Namespace, self.workload.namespace)
-        if namespace is None or ENFORCE not in namespace.labels:
+        if namespace is None or ENFORCE_LABEL not in namespace.labels:
             return
         if is_unchanged_since_creation(namespace, self.cluster.snapshot):
             return
         write = last_change_of(namespace, self.cluster.snapshot).write
         if write is None or self.period.includes(write.time):
-            labels = {key: value for key, value in namespace.labels.items() if key != ENFORCE}
+            labels = {key: value for key, value in namespace.labels.items() if key != ENFORCE_LABEL}
             as_it_was = replace(namespace, metadata=replace(namespace.metadata, labels=labels))
-            what = f"began to enforce the Pod Security level {namespace.labels[ENFORCE]}"
+            what = f"began to enforce the Pod Security level {namespace.labels[ENFORCE_LABEL]}"
             yield Suspect(self._limit_change(namespace, what), earlier=(as_it_was,))

@@ -18,14 +18,14 @@ from kschedx.diagnosis.explain.history.change import ChangeCode, RecentChange, S
 from kschedx.diagnosis.explain.history.period import Period
 from kschedx.diagnosis.explain.rejections.funnel import FunnelStage, stage_of
 from kschedx.model.api.node import UNSCHEDULABLE, Node, Taint
-from kschedx.model.api.pod import MIRROR, Pod
+from kschedx.model.api.pod import MIRROR_POD_ANNOTATION, Pod
 from kschedx.model.cluster.claims import bound_volumes
 from kschedx.model.cluster.clock import seconds_between
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.placement import untolerated_taints
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.taints import TROUBLES, UNHEALTHY, is_startup_taint
-from kschedx.model.snapshot.managed_fields import ManagerWrite, added_taint, later_writes_of
+from kschedx.model.snapshot.managed_fields import ManagerWrite, added_taint_field, later_writes_of
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.claims import VolumeInOtherZone, VolumeOutOfReach
 
@@ -102,9 +102,9 @@ class NodeChanges(Record, dict=True):
 
         # Give a time only if it is known for every node, and all ages read the same.
         writes = [node_change.write for node_change in changes if node_change.write]
-        ages = {change.dated(write.time, cluster.calendar).age for write in writes}
+        ages = {change.with_time(write.time, cluster.calendar).age for write in writes}
         if len(writes) == len(changes) and len(ages) == 1:
-            change = change.dated(max(write.time for write in writes), cluster.calendar)
+            change = change.with_time(max(write.time for write in writes), cluster.calendar)
             managers = {write.manager for write in writes}
             change = replace(change, manager=managers.pop() if len(managers) == 1 else "")
 
@@ -133,7 +133,7 @@ class NodeChanges(Record, dict=True):
                 spec = replace(node.spec, taints=taints)
                 status = replace(node.status, conditions=())
                 earlier = replace(node, spec=spec, status=status)
-                words = _for_any_number(f"became {trouble.words}")
+                words = _for_any_number(f"became {trouble.description}")
                 yield _NodeChange(ChangeCode.FAILED, words, earlier, ManagerWrite("", time))
 
     def _cordon_changes(self, view: NodeView) -> Iterator[_NodeChange]:
@@ -143,7 +143,9 @@ class NodeChanges(Record, dict=True):
             return
         # The time comes from the write of the field, or else from the taint that follows a cordon.
         field_write = _write_of(node, _CORDON_FIELD)
-        timed_write = _if_only_field(field_write) or _write_of(node, added_taint(UNSCHEDULABLE.key))
+        timed_write = _if_only_field(field_write) or _write_of(
+            node, added_taint_field(UNSCHEDULABLE.key)
+        )
         if not self._is_recent(timed_write, self._taint_witnesses(view, UNSCHEDULABLE)):
             return
         if timed_write is not None:
@@ -158,7 +160,7 @@ class NodeChanges(Record, dict=True):
         for taint in untolerated_taints(node.spec.taints, self.evidence.pod.spec.tolerations):
             if taint.key in UNHEALTHY or is_startup_taint(taint.key):
                 continue  # such a taint only reflects the node's state
-            write = _write_of(node, added_taint(taint.key))
+            write = _write_of(node, added_taint_field(taint.key))
             if self._is_recent(write, self._taint_witnesses(view, taint)):
                 words = _for_any_number(f"got the taint {taint}")
                 yield _NodeChange(ChangeCode.TAINTED, words, node.without_taint(taint), write)
@@ -227,7 +229,10 @@ def _if_only_field(write: ManagerWrite | None) -> ManagerWrite | None:
 
 def _was_scheduled(pod: Pod) -> bool:
     """Return whether the scheduler has checked the pod's node, unlike that of a static pod."""
-    return MIRROR not in pod.metadata.annotations and pod.metadata.controller is not None
+    return (
+        MIRROR_POD_ANNOTATION not in pod.metadata.annotations
+        and pod.metadata.controller is not None
+    )
 
 
 def _selected_labels(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[str, str]]:

@@ -13,13 +13,13 @@ from typing import Final
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
-from kschedx.diagnosis.explain.blame import with_template
+from kschedx.diagnosis.explain.blame import repair_with_template
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.history.change import in_one_unit
+from kschedx.diagnosis.explain.history.change import format_in_one_unit
 from kschedx.diagnosis.explain.leads.changes import can_cause
 from kschedx.model.api.pod import Pod, PodTemplate
-from kschedx.model.api.pod_fields import POD_FIELDS, RuleKind, paths_of_rules
-from kschedx.model.cluster.revisions import HIDDEN, TemplateFieldChange
+from kschedx.model.api.pod_fields import POD_FIELDS, RuleKind, rule_path_pattern
+from kschedx.model.cluster.revisions import HIDDEN_VALUE, TemplateFieldChange
 from kschedx.model.cluster.template_differences import PlacementRule, placement_rules
 
 _AMOUNT_PATH: Final = lazy_compile(r"resources\.(request|limit)s\.(.+)")
@@ -49,7 +49,7 @@ def blocking_change(
         if field is None or len(changed_fields) == 1:  # a single field is not worth a replay
             return False
         spec = replace(new.spec, **{field.attribute: field.value_in(old.spec)})
-        repair = with_template(new, replace(new, spec=spec), evidence)
+        repair = repair_with_template(new, replace(new, spec=spec), evidence)
         # `replay` returns None unless the pod would stay Pending.
         return repair is not None and repair.replay(evidence) is None
 
@@ -61,7 +61,7 @@ def blocking_change(
             is_sole_cause,
             can_cause(change, evidence),
             is_of_short_resource,
-            is_of_request(change),
+            is_request_change(change),
         )
 
     return max(changes, key=rank)
@@ -72,10 +72,10 @@ def _rank_by_refusals(change: TemplateFieldChange, refusals: str) -> tuple[bool,
     steps = [str(step) for step in change.steps]
     field = steps[-1]
     parent = steps[-2] if len(steps) > 1 else ""
-    return field in refusals, is_of_request(change), bool(parent) and parent in refusals
+    return field in refusals, is_request_change(change), bool(parent) and parent in refusals
 
 
-def is_of_request(change: TemplateFieldChange) -> bool:
+def is_request_change(change: TemplateFieldChange) -> bool:
     """Return whether the changed field is a resource request, which matters more than a limit."""
     return ".requests." in change.path
 
@@ -95,7 +95,9 @@ def describe_changes(
 def _describe_change(change: TemplateFieldChange, old: PodTemplate, new: PodTemplate) -> str:
     """Return a phrase for one change, such as "set the cpu limit of container web to 2"."""
     for kind in RuleKind:
-        is_rule = kind not in _SINGLE_FIELD_RULES and re.search(paths_of_rules(kind), change.path)
+        is_rule = kind not in _SINGLE_FIELD_RULES and re.search(
+            rule_path_pattern(kind), change.path
+        )
         if is_rule and (words := _describe_rule_changes(kind, old, new)):
             return words
     return _describe_field_change(change)
@@ -114,7 +116,7 @@ def _describe_field_change(change: TemplateFieldChange) -> str:
         request_or_limit, resource = amount_match.groups()
         field = f"the {resource} {request_or_limit}"
         if before and after:
-            before, after = in_one_unit(resource, before, after)
+            before, after = format_in_one_unit(resource, before, after)
     elif field.startswith("labels."):
         field = f"the pod label {field.removeprefix('labels.')}"
     elif "[" in field:
@@ -124,7 +126,7 @@ def _describe_field_change(change: TemplateFieldChange) -> str:
 
     if not after:
         return f"removed {field}{of_owner}"
-    if HIDDEN in (before, after):  # the value may be a secret
+    if HIDDEN_VALUE in (before, after):  # the value may be a secret
         return f"changed {field}{of_owner}"
     if before:
         return f"changed {field}{of_owner} from {before} to {after}"

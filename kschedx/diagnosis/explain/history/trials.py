@@ -30,7 +30,7 @@ from kschedx.replay.engine.scheduler import Scheduler
 from kschedx.replay.simulate.placing import count_placed
 
 
-class PastTrial(Record, dict=True):
+class UndoTrial(Record, dict=True):
     """Base class of the tests of whether a workload's problem would exist without some changes."""
 
     evidence: Evidence
@@ -50,11 +50,11 @@ class PastTrial(Record, dict=True):
         admission = Admission(cluster.snapshot, Release())
         now = cluster.view(next_pod_of(self.workload, admission)).requests
         before = cluster.view(
-            next_pod_of(self.workload, admission, self.template([own_change]))
+            next_pod_of(self.workload, admission, self.template_without([own_change]))
         ).requests
         return any(amount > before.get(resource, 0) for resource, amount in now.items())
 
-    def without(self, suspects: Sequence[Suspect]) -> ClusterView:
+    def cluster_without(self, suspects: Sequence[Suspect]) -> ClusterView:
         """Return the cluster as it would be without these changes."""
         cluster = self.evidence.cluster
         added_keys: dict[type[Object], set[str]] = {}
@@ -77,7 +77,7 @@ class PastTrial(Record, dict=True):
             cluster = cluster.without_objects(kind, keys)
         return cluster
 
-    def template(self, suspects: Sequence[Suspect]) -> PodTemplate:
+    def template_without(self, suspects: Sequence[Suspect]) -> PodTemplate:
         """Return the workload's pod template without these changes."""
         revision = _own_earlier_revision(suspects)
         return template_of_revision(revision) if revision else self.workload.template
@@ -105,23 +105,23 @@ def _undo_both_changes(first: Node, second: Node, current: Node) -> Node:
     return replace(second, metadata=metadata, spec=spec)
 
 
-class FitTrial(PastTrial):
+class FitTrial(UndoTrial):
     """Tests whether a Pending pod would get a node."""
 
     scheduler: Scheduler
 
     def passes(self, suspects: Sequence[Suspect]) -> bool:
-        return bool(self.nodes(suspects))
+        return bool(self.feasible_nodes_without(suspects))
 
-    def nodes(self, suspects: Sequence[Suspect]) -> Sequence[str]:
+    def feasible_nodes_without(self, suspects: Sequence[Suspect]) -> Sequence[str]:
         """Return the nodes that the pod would fit without these changes."""
-        cluster = self.without(suspects)
+        cluster = self.cluster_without(suspects)
         view = cluster.view(self._earlier_pod(suspects, cluster))
         return self.scheduler.attempt(view, cluster, dry_runs=False).feasible
 
     def places_all(self, suspects: Sequence[Suspect]) -> bool:
         """Return whether all Pending pods of the workload would get nodes without these changes."""
-        cluster = self.without(suspects)
+        cluster = self.cluster_without(suspects)
         keys = (pod.key for pod in pods_of(cluster.snapshot, self.workload))
         waiting = list(filter(None, map(cluster.waiting.get, keys)))
         return count_placed(waiting, cluster, self.scheduler) == len(waiting)
@@ -131,7 +131,7 @@ class FitTrial(PastTrial):
         pod = self.evidence.pod
         current_snapshot = self.evidence.snapshot
         earlier_snapshot = earlier_cluster.snapshot
-        template = self.template(suspects)
+        template = self.template_without(suspects)
         has_same_limits = earlier_snapshot.all(LimitRange) is current_snapshot.all(LimitRange)
         if has_same_limits and template is self.workload.template:
             return pod
@@ -156,7 +156,7 @@ class FitTrial(PastTrial):
         return all(stage_of(cause) is not FunnelStage.NEIGHBOURS for cause in causes)
 
     def may_suffice(self, suspect: Suspect) -> bool:
-        if not (self._lacks_only_room and suspect.pods) or suspect.is_of_nodes:
+        if not (self._lacks_only_room and suspect.pods) or suspect.is_node_change:
             return True
         # At best, undoing the change removes its pods. Check whether that frees enough on one node.
         keys = {pod.key for pod in suspect.pods}
@@ -182,7 +182,7 @@ class FitTrial(PastTrial):
         return (view.pod for name in names for view in nodes[name].pods)
 
 
-class AdmissionTrial(PastTrial):
+class AdmissionTrial(UndoTrial):
     """Tests whether the API server would accept a workload's next pod."""
 
     def passes(self, suspects: Sequence[Suspect]) -> bool:
@@ -190,11 +190,11 @@ class AdmissionTrial(PastTrial):
 
     def refusals(self, suspects: Sequence[Suspect]) -> Iterator[CreationRefusal]:
         """Yield the reasons for which the pod would still be refused without these changes."""
-        cluster = self.without(suspects)
+        cluster = self.cluster_without(suspects)
         namespace = self.workload.namespace
         snapshot = cluster.snapshot
         admission = Admission(snapshot, Release())
-        pod = next_pod_of(self.workload, admission, self.template(suspects))
+        pod = next_pod_of(self.workload, admission, self.template_without(suspects))
         template_source = _own_earlier_revision(suspects) or self.workload
         yield from creation_refusals(pod, admission, template_source)
         namespace_pods = pods_in_namespace(snapshot, namespace)

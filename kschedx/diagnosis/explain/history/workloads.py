@@ -19,7 +19,7 @@ from kschedx.diagnosis.explain.history.period import Period, runs_as_revisions
 from kschedx.diagnosis.explain.history.template_words import (
     blocking_change,
     describe_changes,
-    is_of_request,
+    is_request_change,
 )
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Container, Pod, PodTemplate, ResourceRequirements
@@ -71,7 +71,7 @@ class WorkloadChanges(Record):
     namespace: str
     """The namespace that messages leave out."""
 
-    def behind(self, pods: Iterable[Pod], own_workload: Workload) -> Iterator[Suspect]:
+    def changes_behind(self, pods: Iterable[Pod], own_workload: Workload) -> Iterator[Suspect]:
         """Yield the changes that have added or changed any of these pods.
 
         Changes of `own_workload`, whose problem is being explained, are left out.
@@ -95,7 +95,7 @@ class WorkloadChanges(Record):
 
     def _change(self, code: ChangeCode, item: Object, what: str, time: str | None) -> RecentChange:
         change = RecentChange(code, ObjectName.of(item), object_name(item, self.namespace), what)
-        return change.dated(time, self.cluster.calendar)
+        return change.with_time(time, self.cluster.calendar)
 
     def _pods(self, item: Object) -> list[Pod]:
         """Return the active pods of a workload or a CronJob. A bare pod stands for itself."""
@@ -130,9 +130,9 @@ class WorkloadChanges(Record):
         scaler = scaler_of(ObjectIdentity.of(workload), snapshot)
         if scaler is None or not scaler.minimum <= workload.replicas <= scaler.maximum:
             return ""
-        from kschedx.model.cluster.scaler_measures import deciding_measure, status_of
+        from kschedx.model.cluster.scaler_measures import deciding_measure, scaler_status_of
 
-        scaled_at = status_of(scaler, snapshot).scaled_at
+        scaled_at = scaler_status_of(scaler, snapshot).scaled_at
         if scaled_at and seconds_between(scaled_at, growth.at) > SAME_STEP_SECONDS:
             return ""  # someone else has scaled it since
         if workload.replicas == scaler.minimum:
@@ -140,7 +140,7 @@ class WorkloadChanges(Record):
         measure = deciding_measure(scaler, workload, snapshot)
         return f"{scaler_name(scaler)} scales it" + (f": {measure.clause}" if measure else "")
 
-    def own_template(self, workload: Workload, evidence: Evidence) -> Suspect | None:
+    def own_template_change(self, workload: Workload, evidence: Evidence) -> Suspect | None:
         """Return the change of the workload's template since its last working revision, or None."""
         snapshot = self.cluster.snapshot
         earlier = self.period.revision
@@ -190,7 +190,7 @@ class WorkloadChanges(Record):
             new = template_of_revision(newer)
             changes = [change for change in template_changes(old, new) if _concerns_others(change)]
             if changes:
-                what = describe_changes(max(changes, key=is_of_request), changes, old, new)
+                what = describe_changes(max(changes, key=is_request_change), changes, old, new)
                 time = _time_of_rollout(newer, older)
                 recent = self._change(ChangeCode.TEMPLATE_CHANGED, workload, what, time)
                 suspect = Suspect(recent, revision=older)

@@ -15,7 +15,7 @@ from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.kueue import results
 from kschedx.replay.kueue.results import AboveMaximum, KueueGap
 
-KUEUE: Final = "Kueue 0.19"
+KUEUE_RELEASE: Final = "Kueue 0.19"
 """The release of Kueue whose rules are replayed."""
 _MAX_QUOTE_LENGTH: Final = 240
 """The number of characters above which a quoted message is shortened."""
@@ -57,12 +57,12 @@ def quote(message: str) -> str:
     return quoted(text, _MAX_QUOTE_LENGTH)
 
 
-def inactivity(inactive: results.Inactivity) -> str:
+def describe_inactivity(inactive: results.Inactivity) -> str:
     """Return why a ClusterQueue is inactive, as words that follow its name."""
     return _INACTIVITY_PHRASES[inactive.reason].format(join_few_names(inactive.names))
 
 
-def gap(part: results.UncheckedPart, evidence: AdmissionEvidence | None = None) -> str:
+def describe_gap(part: results.UncheckedPart, evidence: AdmissionEvidence | None = None) -> str:
     """Return a clause on something that the replay could not check.
 
     With `evidence`, the clause can name the job or the LocalQueue that is affected.
@@ -97,7 +97,7 @@ def in_flavors(evidence: AdmissionEvidence) -> str:
     return text
 
 
-def lacks(evidence: AdmissionEvidence) -> str:
+def describe_shortfall(evidence: AdmissionEvidence) -> str:
     """Return a clause such as "it needs 8 GPUs of flavor a100, and only 2 are free".
 
     The Workload must lack quota. The clause is about its scarcest resource.

@@ -14,12 +14,12 @@ from kschedx.base.words import inflect, join_few_names, noun_and_names
 from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waiting_outlook
 from kschedx.diagnosis.explain.kueue import clauses, never_admitted
 from kschedx.diagnosis.explain.kueue.diagnosis import AdmissionDiagnosis
-from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence, missing
+from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence, missing_amount
 from kschedx.diagnosis.explain.kueue.node_fit import no_node_reason
 from kschedx.diagnosis.explain.kueue.rows import (
-    check_rows,
+    admission_check_rows,
     flavor_rows,
-    place_rows,
+    place_in_line_rows,
     quota_rows,
 )
 from kschedx.diagnosis.rows.row import Label, Row
@@ -49,7 +49,7 @@ class AdmissionCheckOpen(AdmissionDiagnosis):
         return f"it has quota, and waits for the admission check {join_few_names(self.checks)}"
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
-        return check_rows(evidence)
+        return admission_check_rows(evidence)
 
     def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
         return waiting_outlook(inflect(len(self.checks), "that check passes", "those checks pass"))
@@ -137,16 +137,16 @@ class AdmissionNotChecked(AdmissionDiagnosis):
         if evidence.queued.workload is None:
             return cls("none of Kueue's Workloads was read")
         if part := evidence.decisive_gap:
-            return cls(clauses.gap(part, evidence))
+            return cls(clauses.describe_gap(part, evidence))
         # A Workload that can never fit gets here only if never_admitted.py could not tell why.
-        if evidence.never_fitting or evidence.verdict.obstacle is QueueObstacle.NOT_READ:
+        if evidence.never_fitting_pod_set or evidence.verdict.obstacle is QueueObstacle.NOT_READ:
             return cls("not all of Kueue's queues were read")
         return None
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
         """Yield what the quota alone would decide, if that can be computed."""
         queues_were_read = evidence.verdict.obstacle is not QueueObstacle.NOT_READ
-        if evidence.queued.workload and queues_were_read and not evidence.never_fitting:
+        if evidence.queued.workload and queues_were_read and not evidence.never_fitting_pod_set:
             quota_diagnosis = diagnose_admission(evidence, _QUOTA_DIAGNOSES)
             if not isinstance(quota_diagnosis, AdmissionNotChecked):
                 yield Row(Label.QUOTA, f"leaving that aside, {quota_diagnosis.reason(evidence)}")
@@ -218,7 +218,7 @@ class VictimsNotLeaving(AdmissionDiagnosis):
         return f"{evidence.names(self.victims)} {are} evicted, but still {hold} the quota"
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
-        victim = evidence.about(self.victims[0])
+        victim = evidence.evidence_about(self.victims[0])
         name = evidence.name(self.victims[0])
         yield Row(Label.USED_BY, f"{name}, which Kueue evicted{victim.ago('Evicted')}")
         if not victim.queued.pods:
@@ -257,11 +257,11 @@ class EvictsOthers(AdmissionDiagnosis):
             yield from quota_rows(evidence)
         yield Row(Label.PREEMPTION, "an evicted workload loses its pods, and goes back in line")
         # `admitted_later` costs further replays, for which an overview of all jobs has no time.
-        if not (evidence.kueue.quick or evidence.admitted_later):
+        if not (evidence.kueue.reuses_attempts or evidence.admitted_later):
             yield Row(Label.THEN, "another workload takes the freed quota first", is_replayed=True)
 
     def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
-        is_next = not evidence.kueue.quick and evidence.admitted_later
+        is_next = not evidence.kueue.reuses_attempts and evidence.admitted_later
         return waiting_outlook("the evicted pods are gone") if is_next else None
 
 
@@ -287,7 +287,7 @@ class BehindTheHead(AdmissionDiagnosis):
         return cls(verdict.behind)
 
     def reason(self, evidence: AdmissionEvidence) -> str:
-        if evidence.current_attempt and evidence.stuck is None:
+        if evidence.current_attempt and evidence.stuck_pod_set is None:
             return f"it would fit, but waits behind {evidence.name(self.head)}"
         return f"it waits behind {evidence.name(self.head)}"
 
@@ -295,7 +295,7 @@ class BehindTheHead(AdmissionDiagnosis):
         return f"it waits behind {evidence.kueue.index.by_key[self.head].owner}"
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
-        head = evidence.about(self.head)
+        head = evidence.evidence_about(self.head)
         name = evidence.name(self.head)
         if head.queue is not evidence.queue:
             text = f"{name}, the head of {head.queue_name}, has first claim on the cohort's quota"
@@ -307,15 +307,17 @@ class BehindTheHead(AdmissionDiagnosis):
         if head.verdict.behind != evidence.workload.key:
             diagnosis = diagnose_admission(head)
             why = (
-                clauses.lacks(head) if isinstance(diagnosis, QuotaUsed) else diagnosis.reason(head)
+                clauses.describe_shortfall(head)
+                if isinstance(diagnosis, QuotaUsed)
+                else diagnosis.reason(head)
             )
             yield Row(Label.WHY, f"{name} is not admitted: {why}")
-        yield from place_rows(evidence)
+        yield from place_in_line_rows(evidence)
         if evidence.shortfalls:
-            yield Row(Label.THEN, f"it lacks quota too: {clauses.lacks(evidence)}")
+            yield Row(Label.THEN, f"it lacks quota too: {clauses.describe_shortfall(evidence)}")
 
     def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
-        if diagnose_admission(evidence.about(self.head)).lasting:
+        if diagnose_admission(evidence.evidence_about(self.head)).lasting:
             return STAYS
         return waiting_outlook(f"{evidence.name(self.head)} is admitted")
 
@@ -333,7 +335,11 @@ class QuotaUsed(AdmissionDiagnosis):
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
         shortfall = next(iter(evidence.shortfalls), None)
-        return cls(shortfall.flavor, shortfall.resource, missing(shortfall)) if shortfall else None
+        return (
+            cls(shortfall.flavor, shortfall.resource, missing_amount(shortfall))
+            if shortfall
+            else None
+        )
 
     def reason(self, evidence: AdmissionEvidence) -> str:
         unit = Unit(self.resource)
@@ -353,7 +359,7 @@ class QuotaUsed(AdmissionDiagnosis):
         outranks_holders = any(sum(evidence.held_by_lower(shortfall)) for shortfall in in_use)
         text = f"cannot help: {self.why_no_preemption(evidence)}"
         yield Row(Label.PREEMPTION, text, is_detail=not outranks_holders)
-        yield from place_rows(evidence)
+        yield from place_in_line_rows(evidence)
 
     def why_no_preemption(self, evidence: AdmissionEvidence) -> str:
         return "the queue's policy does not let it evict enough"

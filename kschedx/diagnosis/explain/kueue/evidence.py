@@ -17,7 +17,7 @@ from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import join_few_names
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.kueue.node_fit import NodeCheck, NodeFit
-from kschedx.diagnosis.explain.kueue.owners import Queued
+from kschedx.diagnosis.explain.kueue.owners import QueuedJob
 from kschedx.diagnosis.explain.kueue.view import KueueView
 from kschedx.model.api.kueue import ClusterQueue, KueueWorkload, LocalQueue, ResourceFlavor
 from kschedx.model.api.pod import Pod
@@ -51,14 +51,14 @@ _MAX_EARLIER_PODS: Final = 1000
 class AdmissionEvidence(Record, dict=True):
     """Everything that is known about one Workload, or about a job that has none."""
 
-    queued: Queued
+    queued: QueuedJob
     """The job, with its Workload and its pods."""
     kueue: KueueView
     nodes: NodeCheck | None = None
     """The means to place the job's pods; None if the nodes are not checked, as in an overview."""
     pending: Evidence | None = None
     """The evidence about a pod that Kueue has released and that has no node; None without one."""
-    alone: bool = False
+    ignores_other_jobs: bool = False
     """Whether `fit` may assume that other jobs have ended. The command `check` sets this."""
 
     @property
@@ -121,13 +121,13 @@ class AdmissionEvidence(Record, dict=True):
         return self.local_queues.get(self.workload.spec.queue_name) or LocalQueue()
 
     @property
-    def inactive(self) -> Sequence[Inactivity]:
+    def inactivity_reasons(self) -> Sequence[Inactivity]:
         """The reasons why the Workload's ClusterQueue admits nothing; empty if it is active."""
         standing = self.kueue.replay.cluster_queues.get(self.queue.name)
         return standing.inactive if standing else ()
 
     @property
-    def ahead(self) -> Sequence[str]:
+    def workloads_ahead(self) -> Sequence[str]:
         """The keys of the Workloads that are ahead of this one in its ClusterQueue."""
         queues = self.kueue.replay.cluster_queues
         position = self.verdict.place
@@ -145,7 +145,7 @@ class AdmissionEvidence(Record, dict=True):
         )
         return [verdict.workload for verdict in verdicts if verdict and not verdict.had_quota]
 
-    def about(self, key: str) -> AdmissionEvidence:
+    def evidence_about(self, key: str) -> AdmissionEvidence:
         """Return the evidence about another Workload."""
         return AdmissionEvidence(self.kueue.index.by_key[key], self.kueue)
 
@@ -160,7 +160,7 @@ class AdmissionEvidence(Record, dict=True):
     def since(self, timestamp: str | None, words: str = " {} ago") -> str:
         """Put the time since a timestamp into the template `words`; return "" if it is unknown."""
         calendar = self.kueue.calendar
-        seconds = calendar.seconds(timestamp) if calendar.known else None
+        seconds = calendar.seconds_from_start(timestamp) if calendar.known else None
         return words.format(format_duration(-seconds)) if seconds and seconds < 0 else ""
 
     def ago(self, condition: str) -> str:
@@ -176,7 +176,7 @@ class AdmissionEvidence(Record, dict=True):
         """
         if self.verdict.obstacle is None:
             return None
-        if self.kueue.quick:
+        if self.kueue.reuses_attempts:
             return self._estimate_current_attempt()
         return self.kueue.replay.try_now(self.workload.key)
 
@@ -206,10 +206,10 @@ class AdmissionEvidence(Record, dict=True):
     @cached_property
     def _idle_attempt(self) -> AdmissionTry | None:
         """The result of trying to admit the Workload while no other one holds any quota."""
-        return self.kueue.idle.try_now(self.workload.key)
+        return self.kueue.idle_replay.try_now(self.workload.key)
 
     @cached_property
-    def never_fitting(self) -> PodSetQuota | None:
+    def never_fitting_pod_set(self) -> PodSetQuota | None:
         """The first pod set that gets no flavor even if all quota is free; None without one."""
         attempt = self.current_attempt
         if attempt is None or attempt.obstacle is not QueueObstacle.NO_FLAVOR:
@@ -219,17 +219,17 @@ class AdmissionEvidence(Record, dict=True):
         return next((pod_set for pod_set in self._idle_attempt.pod_sets if pod_set.misfits), None)
 
     @cached_property
-    def stuck(self) -> PodSetQuota | None:
+    def stuck_pod_set(self) -> PodSetQuota | None:
         """The pod set that lacks quota or a flavor; None if there is none."""
         pod_sets = self.current_attempt.pod_sets if self.current_attempt else ()
-        return self.never_fitting or next(
+        return self.never_fitting_pod_set or next(
             (pod_set for pod_set in pod_sets if pod_set.misfits), None
         )
 
     @cached_property
     def shortfalls(self) -> tuple[Shortfall, ...]:
         """The quota that the Workload lacks in the closest flavor, the scarcest resource first."""
-        misfits = self.stuck.misfits if self.stuck else ()
+        misfits = self.stuck_pod_set.misfits if self.stuck_pod_set else ()
         flavors = dict.fromkeys(
             misfit.flavor for misfit in misfits if isinstance(misfit, Shortfall)
         )
@@ -241,7 +241,7 @@ class AdmissionEvidence(Record, dict=True):
 
     def shortfalls_in(self, flavor: str) -> tuple[Shortfall, ...]:
         """Return the quota that the Workload lacks in one flavor, the scarcest resource first."""
-        misfits = self.stuck.misfits if self.stuck else ()
+        misfits = self.stuck_pod_set.misfits if self.stuck_pod_set else ()
         shortfalls = (
             misfit
             for misfit in misfits
@@ -251,7 +251,7 @@ class AdmissionEvidence(Record, dict=True):
 
     def accounts(self, shortfall: Shortfall) -> Mapping[str, QuotaAccount]:
         """Return the accounts of all ClusterQueues that share the lacking quota, by queue name."""
-        cohort_tree = self.kueue.trees[self.verdict.cluster_queue]
+        cohort_tree = self.kueue.cohort_trees[self.verdict.cluster_queue]
         return cohort_tree.get((shortfall.flavor, shortfall.resource), {})
 
     def account(self, shortfall: Shortfall) -> QuotaAccount:
@@ -311,13 +311,16 @@ class AdmissionEvidence(Record, dict=True):
             )
 
         cache_key = (self.queue.name, (shortfall.flavor, shortfall.resource), priority)
-        if cache_key not in self.kueue.lower:
+        if cache_key not in self.kueue.held_by_lower_cache:
             borrowed = sum(
                 min(sum_lower_priority(account), account.borrowed)
                 for account in self.borrowers(shortfall).values()
             )
-            self.kueue.lower[cache_key] = sum_lower_priority(self.account(shortfall)), borrowed
-        return self.kueue.lower[cache_key]
+            self.kueue.held_by_lower_cache[cache_key] = (
+                sum_lower_priority(self.account(shortfall)),
+                borrowed,
+            )
+        return self.kueue.held_by_lower_cache[cache_key]
 
     def must_borrow(self, shortfall: QuotaInUse) -> bool:
         """Return whether the Workload would have to borrow, even after evictions in its own queue.
@@ -329,27 +332,27 @@ class AdmissionEvidence(Record, dict=True):
         usage = account.used - evictable + shortfall.earlier + shortfall.request
         return usage > account.nominal and self.kueue.replay.settings.fair_sharing is None
 
-    def keepers(self, shortfall: Shortfall) -> list[str]:
+    def withholding_queues(self, shortfall: Shortfall) -> list[str]:
         """Return the other ClusterQueues whose lendingLimit keeps unused quota from this one."""
         names = []
         for name, account in self.accounts(shortfall).items():
             if name == self.queue.name or account.lending_limit is None:
                 continue
             # A Workload that can never fit is judged as if all quota were free.
-            used = 0 if self.never_fitting else account.used
+            used = 0 if self.never_fitting_pod_set else account.used
             reserved = account.nominal - account.lending_limit
             if used < reserved:
                 names.append(name)
         return names
 
     @cached_property
-    def uncovered(self) -> Mapping[str, int]:
+    def uncovered_requests(self) -> Mapping[str, int]:
         """The Workload's requests for the resources that its ClusterQueue does not list.
 
         It is empty if the Workload could fit, or if Kueue is set to ignore such resources.
         """
         requests = Counter[str]()
-        if self.never_fitting is None:
+        if self.never_fitting_pod_set is None:
             return requests
         if self.kueue.replay.settings.resources.quota_check_strategy == "IgnoreUndeclared":
             return requests
@@ -366,10 +369,10 @@ class AdmissionEvidence(Record, dict=True):
         """Whether the Workload evicts others, and gets quota once they have given theirs back."""
         if not self.verdict.victims:
             return False
-        replay = self.kueue.around([self.queue.name]).replay
+        replay = self.kueue.restricted_to_queues([self.queue.name]).replay
         # Each round takes as long as a whole replay, so try a single one first.
         for max_rounds in (1, _MAX_ROUNDS):
-            rounds = replay.later(max_rounds)
+            rounds = replay.later_rounds(max_rounds)
             if rounds and rounds[-1].workloads[self.workload.key].obstacle is None:
                 return True
         return False
@@ -379,16 +382,16 @@ class AdmissionEvidence(Record, dict=True):
         """The pod sets with the flavors that they have or would get; empty if that is unknown."""
         if not self.waits:
             return self.verdict.pod_sets
-        if self.current_attempt and not self.kueue.quick:
+        if self.current_attempt and not self.kueue.reuses_attempts:
             # An attempt that needs preemption has chosen its flavors too.
             obstacles_with_flavors = (None, QueueObstacle.PREEMPTING, QueueObstacle.NO_VICTIMS)
             for attempt in (self.current_attempt, self._idle_attempt):
                 if attempt and attempt.obstacle in obstacles_with_flavors:
                     return attempt.pod_sets
         # For a single pod set, guess the flavor that comes closest to having enough quota.
-        if self.shortfalls and self.stuck and len(self.verdict.pod_sets) == 1:
+        if self.shortfalls and self.stuck_pod_set and len(self.verdict.pod_sets) == 1:
             closest = self.shortfalls[0]
-            return (replace(self.stuck, flavors={closest.resource: closest.flavor}),)
+            return (replace(self.stuck_pod_set, flavors={closest.resource: closest.flavor}),)
         return ()
 
     @property
@@ -428,7 +431,7 @@ class AdmissionEvidence(Record, dict=True):
         If it has to wait for quota, the pods of all Workloads that hold any may have left by then.
         """
         fit_now = self.fit_now
-        others_may_end = self.alone or (self.waits and not self.verdict.victims)
+        others_may_end = self.ignores_other_jobs or (self.waits and not self.verdict.victims)
         if not (self.nodes and fit_now and fit_now.unplaced and others_may_end):
             return fit_now
         holders = (key for key, other in self.kueue.replay.workloads.items() if other.had_quota)
@@ -455,10 +458,10 @@ def _distance_from_fitting(shortfall: Shortfall) -> tuple[bool, float]:
     A request that can never fit is the farthest. Otherwise, the missing share decides.
     """
     needed = max(1, shortfall.earlier + shortfall.request)
-    return isinstance(shortfall, AboveMaximum), missing(shortfall) / needed
+    return isinstance(shortfall, AboveMaximum), missing_amount(shortfall) / needed
 
 
-def missing(shortfall: Shortfall) -> int:
+def missing_amount(shortfall: Shortfall) -> int:
     """Return by how much a request exceeds the free quota, or the most that the queue can get."""
     if isinstance(shortfall, QuotaInUse):
         return shortfall.missing

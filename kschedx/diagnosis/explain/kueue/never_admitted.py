@@ -16,9 +16,9 @@ from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waiting_
 from kschedx.diagnosis.explain.kueue import clauses
 from kschedx.diagnosis.explain.kueue.diagnosis import AdmissionDiagnosis
 from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence
-from kschedx.diagnosis.explain.kueue.owners import GROUP_LABEL, PRIORITY_LABEL, Queued
+from kschedx.diagnosis.explain.kueue.owners import GROUP_LABEL, PRIORITY_LABEL, QueuedJob
 from kschedx.diagnosis.explain.kueue.rows import (
-    check_rows,
+    admission_check_rows,
     flavor_rows,
     quota_rows,
 )
@@ -27,7 +27,7 @@ from kschedx.model.api import selectors
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.kueue import ClusterQueue, WorkloadPriorityClass
 from kschedx.model.api.numbers import parse_integer
-from kschedx.model.api.optional import GATED_BY, GROUP_SIZE, QUEUE_LABEL
+from kschedx.model.api.optional import GATED_BY_ANNOTATION, GROUP_SIZE_ANNOTATION, QUEUE_LABEL
 from kschedx.model.api.policy import LimitRange
 from kschedx.model.api.quantity import PODS
 from kschedx.model.cluster.clock import format_duration
@@ -68,7 +68,7 @@ class NoWorkload(AdmissionDiagnosis):
             yield Row(Label.WHY, f"Kueue normally makes the Workload within seconds{age}")
 
     def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
-        if is_managed(evidence) and _missing_pods(evidence.queued):
+        if is_namespace_managed(evidence) and _missing_pods(evidence.queued):
             return waiting_outlook("all pods of the group exist")
         return STAYS if self.remedy else None
 
@@ -96,7 +96,7 @@ def why_no_workload(evidence: AdmissionEvidence) -> tuple[str, str, Prerequisite
     snapshot = evidence.snapshot
     labels = queued.metadata.labels
     namespace = evidence.namespace
-    if not is_managed(evidence):
+    if not is_namespace_managed(evidence):
         remedy = f"Make managedJobsNamespaceSelector in Kueue's settings match {namespace}"
         return f"Kueue does not manage namespace {namespace}", remedy, Prerequisite.NAMESPACE
 
@@ -128,14 +128,14 @@ def why_no_workload(evidence: AdmissionEvidence) -> tuple[str, str, Prerequisite
     return "its labels and Kueue's settings show no reason", "", None
 
 
-def _missing_pods(queued: Queued) -> int:
+def _missing_pods(queued: QueuedJob) -> int:
     """Return how many pods a pod group lacks to reach its declared size; 0 for any other job."""
-    size = parse_integer(queued.metadata.annotations.get(GROUP_SIZE, "")) or 0
+    size = parse_integer(queued.metadata.annotations.get(GROUP_SIZE_ANNOTATION, "")) or 0
     is_group = GROUP_LABEL in queued.metadata.labels and queued.pods
     return max(0, size - len(queued.pods)) if is_group else 0
 
 
-def is_managed(evidence: AdmissionEvidence) -> bool:
+def is_namespace_managed(evidence: AdmissionEvidence) -> bool:
     """Return whether Kueue's settings let it manage the job's namespace; True if unknown."""
     selector = evidence.kueue.replay.settings.managed_jobs_namespace_selector
     namespace = evidence.snapshot.get(Namespace, evidence.namespace)
@@ -144,7 +144,7 @@ def is_managed(evidence: AdmissionEvidence) -> bool:
     # The API server gives every namespace this label, but a manifest may lack it.
     labels = {"kubernetes.io/metadata.name": namespace.name, **namespace.metadata.labels}
     try:
-        return selectors.parse(selector).matches(labels)
+        return selectors.parse_label_selector(selector).matches(labels)
     except selectors.SelectorError:
         return True
 
@@ -202,7 +202,9 @@ class QueueInactive(AdmissionDiagnosis):
             case QueueObstacle.NO_CLUSTER_QUEUE:
                 return cls(f"{cluster_queue} does not exist", f"{local_queue} points to it")
             case QueueObstacle.CLUSTER_QUEUE_INACTIVE:
-                cause = f"{cluster_queue} {clauses.inactivity(evidence.inactive[0])}"
+                cause = (
+                    f"{cluster_queue} {clauses.describe_inactivity(evidence.inactivity_reasons[0])}"
+                )
                 return cls(cause, "that makes the queue inactive, so it admits nothing")
         attempt = evidence.current_attempt
         if attempt is None or attempt.obstacle is not QueueObstacle.NAMESPACE:
@@ -215,8 +217,8 @@ class QueueInactive(AdmissionDiagnosis):
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
         yield Row(Label.WHY, self.detail)
         if evidence.verdict.obstacle is QueueObstacle.CLUSTER_QUEUE_INACTIVE:
-            for inactivity in evidence.inactive[1:]:
-                yield Row(Label.THEN, f"the queue also {clauses.inactivity(inactivity)}")
+            for inactivity in evidence.inactivity_reasons[1:]:
+                yield Row(Label.THEN, f"the queue also {clauses.describe_inactivity(inactivity)}")
 
 
 class InvalidRequests(AdmissionDiagnosis):
@@ -255,14 +257,14 @@ class ResourceNotCovered(AdmissionDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
-        return cls(tuple(evidence.uncovered)) if evidence.uncovered else None
+        return cls(tuple(evidence.uncovered_requests)) if evidence.uncovered_requests else None
 
     def reason(self, evidence: AdmissionEvidence) -> str:
         names = join_few_names(self.resources)
         return f"it requests {names}, which {evidence.queue_name} does not cover"
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
-        resource, amount = next(iter(evidence.uncovered.items()))
+        resource, amount = next(iter(evidence.uncovered_requests.items()))
         origin = _describe_origin_of_request(resource, evidence)
         needed = Unit.of(resource, amount, ()).amount(amount, needed=True)
         yield Row(Label.NEEDS, f"{needed}{origin}")
@@ -306,7 +308,7 @@ class LargerThanQuota(AdmissionDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
-        pod_set = evidence.never_fitting
+        pod_set = evidence.never_fitting_pod_set
         if pod_set is None:
             return None
         if any(isinstance(misfit, FlavorTaint) for misfit in pod_set.misfits):
@@ -342,7 +344,7 @@ class NoSuitableFlavor(AdmissionDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
-        pod_set = evidence.never_fitting
+        pod_set = evidence.never_fitting_pod_set
         # If every flavor is merely too small, the diagnosis is `LargerThanQuota`.
         if not pod_set or all(isinstance(misfit, AboveMaximum) for misfit in pod_set.misfits):
             return None
@@ -354,7 +356,7 @@ class NoSuitableFlavor(AdmissionDiagnosis):
         return f"no flavor of {evidence.queue_name} suits {pods}"
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
-        misfits = evidence.stuck.misfits if evidence.stuck else ()
+        misfits = evidence.stuck_pod_set.misfits if evidence.stuck_pod_set else ()
         specs = {pod_set.name: pod_set.template.spec for pod_set in evidence.workload.spec.pod_sets}
         labels = [f"{key}={value}" for key, value in specs[self.pod_set].node_selector.items()]
         if labels and any(isinstance(misfit, FlavorLabels) for misfit in misfits):
@@ -373,7 +375,7 @@ class WorkloadHeld(AdmissionDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
-        gate = evidence.workload.metadata.annotations.get(GATED_BY)
+        gate = evidence.workload.metadata.annotations.get(GATED_BY_ANNOTATION)
         causes: dict[QueueObstacle | None, str] = {
             QueueObstacle.DEACTIVATED: "its Workload is deactivated",
             QueueObstacle.GATED: f"its admission is gated by {gate}",
@@ -388,7 +390,7 @@ class WorkloadHeld(AdmissionDiagnosis):
             message = clauses.quote(evicted.message or evicted.reason)
             source = Origin.of(evidence.workload, "status.conditions[Evicted]")
             yield Row(Label.REPORTED, f"evicted{evidence.ago('Evicted')}: {message}", source=source)
-        yield from check_rows(evidence)
+        yield from admission_check_rows(evidence)
 
     def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
         calendar = evidence.kueue.calendar
@@ -399,7 +401,7 @@ class WorkloadHeld(AdmissionDiagnosis):
             case QueueObstacle.GATED:
                 return waiting_outlook("the controller that set the gate removes it")
             case QueueObstacle.BACKOFF if requeue_at:
-                seconds = calendar.seconds(requeue_at) if calendar.known else None
+                seconds = calendar.seconds_from_start(requeue_at) if calendar.known else None
                 when = (
                     f"in {format_duration(seconds)}"
                     if seconds and seconds > 0

@@ -53,7 +53,7 @@ def admission_outcome(
 
     # For a job that is not submitted yet, the question is only whether it can be admitted once
     # the other jobs have ended.
-    ignores_other_jobs = after.alone
+    ignores_other_jobs = after.ignores_other_jobs
     if not ignores_other_jobs and (not after.waits or after.admitted_later):
         return _outcome_with_quota(outcome, end_state, after)
     if ignores_other_jobs and not diagnosis.lasting and (after.current_attempt or not after.waits):
@@ -74,7 +74,9 @@ def _outcome_with_quota(
     stop = None
     if len(after.siblings) > 1:
         # Each pod has a Workload of its own, so the quota may suffice for only some pods.
-        admitted = [workload for workload in after.siblings if not after.about(workload.key).waits]
+        admitted = [
+            workload for workload in after.siblings if not after.evidence_about(workload.key).waits
+        ]
         admitted_count = max(1, len(admitted))
         if admitted_count < outcome.waiting:
             stop = Stop(StopCode.QUEUED)

@@ -1,9 +1,9 @@
 """Links Kueue's Workloads to the jobs and pods that they stand for.
 
 A user asks about `job/train` or about a gated pod, but Kueue records its decisions in a Workload
-object with a generated name. A `Queued` joins the job, its Workload and its pods, and `QueuedIndex`
-finds them all in a snapshot of the cluster. `KueueWorkload` is Kueue's object, while the class
-`Workload` is kschedx's base class for Jobs, Deployments and the like.
+object with a generated name. A `QueuedJob` joins the job, its Workload and its pods, and
+`QueuedJobIndex` finds them all in a snapshot of the cluster. `KueueWorkload` is Kueue's object,
+while the class `Workload` is kschedx's base class for Jobs, Deployments and the like.
 """
 
 from collections.abc import Iterator, Sequence
@@ -14,7 +14,7 @@ from kschedx.model.api import kueue as api
 from kschedx.model.api.kueue import KueueWorkload, PodSet
 from kschedx.model.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.model.api.numbers import parse_integer
-from kschedx.model.api.optional import KUEUE_GROUP, MIN_PARALLELISM, QUEUE_LABEL
+from kschedx.model.api.optional import KUEUE_GROUP, MIN_PARALLELISM_ANNOTATION, QUEUE_LABEL
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.scheduling import PriorityClass
 from kschedx.model.api.workloads.job import Job
@@ -33,7 +33,7 @@ _FAR_FUTURE: Final = "9999-01-01T00:00:00Z"
 """The creation time of a Workload that does not exist yet. It sorts after all real ones."""
 
 
-class Queued(Record):
+class QueuedJob(Record):
     """Something that Kueue admits as a whole, such as a Job or a group of pods."""
 
     owner: Owner
@@ -96,14 +96,14 @@ class Queued(Record):
         return (self.item or Object()).metadata
 
 
-class QueuedIndex:
+class QueuedJobIndex:
     """Finds the owners and the pods of all Workloads of one snapshot."""
 
     def __init__(self, snapshot: Snapshot) -> None:
         self.snapshot = snapshot
 
     @cached_property
-    def by_key(self) -> dict[str, Queued]:
+    def by_key(self) -> dict[str, QueuedJob]:
         """The job of each Workload, by the Workload's "namespace/name"."""
         return {
             key: self._job_of_workload(workload)
@@ -122,16 +122,16 @@ class QueuedIndex:
                         yield from flavor.spec.node_labels
 
     @cached_property
-    def by_owner(self) -> dict[Owner, list[Queued]]:
+    def by_owner(self) -> dict[Owner, list[QueuedJob]]:
         """All jobs, with or without a Workload, listed under their owner and each of their pods."""
-        jobs_by_owner: dict[Owner, list[Queued]] = {}
+        jobs_by_owner: dict[Owner, list[QueuedJob]] = {}
         for queued in (*self.by_key.values(), *self.without_workload):
             for owner in dict.fromkeys((queued.owner, *map(Owner.of, queued.pods))):
                 jobs_by_owner.setdefault(owner, []).append(queued)
         return jobs_by_owner
 
     @cached_property
-    def without_workload(self) -> list[Queued]:
+    def without_workload(self) -> list[QueuedJob]:
         """The suspended Jobs and the gated pods that wait for Kueue, but have no Workload."""
         linked = self.by_key.values()
         owners_with_workload = {
@@ -144,7 +144,7 @@ class QueuedIndex:
             # The Workload may belong to the Job's controller, such as a JobSet.
             job_and_controller = (Owner.of(job), owner_of(job.metadata))
             if owners_with_workload.isdisjoint(job_and_controller):
-                jobs.append(Queued(Owner.of(job), None, job))
+                jobs.append(QueuedJob(Owner.of(job), None, job))
 
         pods_with_workload = {pod.key for queued in linked for pod in queued.pods}
         groups: dict[tuple[str, str, bool], list[Pod]] = {}
@@ -191,14 +191,14 @@ class QueuedIndex:
     def _find(self, owner: Owner) -> Object | None:
         return find_object(ObjectIdentity(*owner), self.snapshot)
 
-    def _job_of_workload(self, workload: KueueWorkload) -> Queued:
+    def _job_of_workload(self, workload: KueueWorkload) -> QueuedJob:
         """Find the owner and the pods of a Workload. One without an owner stands for itself."""
         namespace = workload.namespace
         workload_as_owner = Owner("Workload", namespace, workload.name)
         group_pods = self._pods_by_ancestor.get(workload_as_owner, [])
         reference = _main_owner_reference(workload)
         if reference is None:
-            return Queued(workload_as_owner, workload, workload, tuple(group_pods))
+            return QueuedJob(workload_as_owner, workload, workload, tuple(group_pods))
         owner = Owner(reference.kind, namespace, reference.name)
         pods = group_pods or self._pods_by_ancestor.get(owner, [])
         if reference.kind == "Pod" and pods:
@@ -206,10 +206,10 @@ class QueuedIndex:
         item = self._find(owner)
         if item and reference.uid and item.metadata.uid not in ("", reference.uid):
             # The Workload is left over from an earlier job with the same name.
-            return Queued(workload_as_owner, workload, workload)
-        return Queued(owner, workload, item, tuple(pods), reference.api_version)
+            return QueuedJob(workload_as_owner, workload, workload)
+        return QueuedJob(owner, workload, item, tuple(pods), reference.api_version)
 
-    def _job_of_pods(self, workload: KueueWorkload | None, pods: Sequence[Pod]) -> Queued:
+    def _job_of_pods(self, workload: KueueWorkload | None, pods: Sequence[Pod]) -> QueuedJob:
         """Return the job for pods that Kueue gates, named after their topmost controller.
 
         A group of pods without a controller is named after its Workload, or else its first pod.
@@ -219,7 +219,7 @@ class QueuedIndex:
         owner = Owner(top.kind, first_pod.namespace, top.name)
         if top.kind == "Pod" and workload is not None and len(pods) > 1:
             owner = Owner("Workload", first_pod.namespace, workload.name)
-        return Queued(owner, workload, self._find(owner), tuple(pods))
+        return QueuedJob(owner, workload, self._find(owner), tuple(pods))
 
 
 def _main_owner_reference(workload: KueueWorkload) -> OwnerReference | None:
@@ -248,7 +248,7 @@ def waits_for_kueue(job: Job) -> bool:
 def pod_set_of(item: Workload) -> PodSet:
     """Return the pod set that Kueue makes of all pods of a Job, a Deployment or the like."""
     # With this annotation, Kueue may admit a job with fewer pods, which is "partial admission".
-    min_parallelism = item.metadata.annotations.get(MIN_PARALLELISM, "")
+    min_parallelism = item.metadata.annotations.get(MIN_PARALLELISM_ANNOTATION, "")
     min_count = parse_integer(min_parallelism) if integration_of(item.kind).suspends else None
     return PodSet(count=item.resumed().replicas, min_count=min_count, template=item.template)
 

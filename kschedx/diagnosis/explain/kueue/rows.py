@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.base.words import inflect, join_few_names, join_names
-from kschedx.diagnosis.explain.kueue.clauses import gap, quote
+from kschedx.diagnosis.explain.kueue.clauses import describe_gap, quote
 from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.kueue import ResourceFlavor
@@ -41,7 +41,7 @@ def quota_rows(evidence: AdmissionEvidence) -> Iterator[Row]:
     shortfall = evidence.shortfalls[0]
     amount = evidence.unit(shortfall).amount(shortfall.earlier + shortfall.request, needed=True)
     # If earlier pod sets take a part of the amount, this pod set's size does not explain it.
-    count = evidence.stuck.count if evidence.stuck and not shortfall.earlier else 1
+    count = evidence.stuck_pod_set.count if evidence.stuck_pod_set and not shortfall.earlier else 1
     pods = f", for {count} pods together" if count > 1 else ""
     yield Row(Label.NEEDS, f"{amount} of flavor {shortfall.flavor}{pods}")
     if isinstance(shortfall, QuotaInUse):
@@ -93,7 +93,7 @@ def _describe_borrowing_limit(evidence: AdmissionEvidence) -> str:
     used = account.used if is_in_use else 0
     if limit is not None and used + shortfall.earlier + shortfall.request > account.nominal + limit:
         return f"its borrowingLimit is {evidence.unit(shortfall).amount(limit)}"
-    if limiting_queues := evidence.keepers(shortfall):
+    if limiting_queues := evidence.withholding_queues(shortfall):
         return (
             f"the lendingLimit of ClusterQueue {join_few_names(limiting_queues)} keeps more from it"
         )
@@ -129,7 +129,7 @@ def _holder_rows(evidence: AdmissionEvidence, shortfall: QuotaInUse) -> Iterator
 def flavor_rows(evidence: AdmissionEvidence, skipped_flavor: str = "") -> Iterator[Row]:
     """Yield a row for each flavor that says why it does not fit, except for `skipped_flavor`."""
     reasons: dict[str, str] = {}
-    misfits = evidence.stuck.misfits if evidence.stuck else ()
+    misfits = evidence.stuck_pod_set.misfits if evidence.stuck_pod_set else ()
     for misfit in misfits:
         if isinstance(misfit, FlavorTaint):
             reasons[misfit.flavor] = f"has the taint {misfit.taint}, which the pods do not tolerate"
@@ -154,7 +154,7 @@ def flavor_rows(evidence: AdmissionEvidence, skipped_flavor: str = "") -> Iterat
     return (Row(Label.FOUND, text) for text in texts)
 
 
-def place_rows(evidence: AdmissionEvidence) -> Iterator[Row]:
+def place_in_line_rows(evidence: AdmissionEvidence) -> Iterator[Row]:
     """Yield the job's place in its queue, and whether Kueue skips it as the twin of another job.
 
     A twin has the same priority and pods as a Workload that did not fit, so Kueue does not try it.
@@ -165,14 +165,14 @@ def place_rows(evidence: AdmissionEvidence) -> Iterator[Row]:
     text = f"it is number {verdict.place} in line"
     has_few_ahead = 1 < verdict.place <= _MAX_ROWS
     if has_few_ahead and verdict.obstacle is not QueueObstacle.BEHIND_HEAD:
-        text += f", behind {evidence.names(evidence.ahead)}"
+        text += f", behind {evidence.names(evidence.workloads_ahead)}"
     yield Row(Label.WHY, text, is_detail=verdict.place == 1)
     if verdict.obstacle is QueueObstacle.TWIN:
         text = f"Kueue does not try it, because it is just like {evidence.name(verdict.behind)}"
         yield Row(Label.WHY, text, is_detail=True)
 
 
-def check_rows(evidence: AdmissionEvidence) -> Iterator[Row]:
+def admission_check_rows(evidence: AdmissionEvidence) -> Iterator[Row]:
     """Yield the first admission checks that have not passed, with their messages."""
     checks = evidence.workload.status.admission_checks
     open_checks = [check for check in checks if check.state != "Ready"]
@@ -187,7 +187,7 @@ def check_rows(evidence: AdmissionEvidence) -> Iterator[Row]:
         yield Row(Label.REPORTED, text, source=source)
 
 
-def node_rows(evidence: AdmissionEvidence) -> Iterator[Row]:
+def node_fit_rows(evidence: AdmissionEvidence) -> Iterator[Row]:
     """Yield whether the job's pods would get nodes once the job has quota.
 
     Yield nothing if the nodes are not checked, or if it is unknown which flavors the job would get.
@@ -225,7 +225,7 @@ def unsure_rows(evidence: AdmissionEvidence, in_headline: UncheckedPart | None) 
     always_shown = (KueueGap.BLOCK_ADMISSION, KueueGap.OLD_VERSION)
     doubts = [part for part in dict.fromkeys(parts) if part.decisive or part.gap in always_shown]
     for part in doubts[:_MAX_ROWS]:
-        yield Row(Label.UNSURE, f"not checked: {gap(part, evidence)}")
+        yield Row(Label.UNSURE, f"not checked: {describe_gap(part, evidence)}")
 
     # waitForPodsReady is worth a row only if Kueue has released a pod that then got no node.
     if not evidence.pending:
@@ -236,7 +236,7 @@ def unsure_rows(evidence: AdmissionEvidence, in_headline: UncheckedPart | None) 
             yield Row(Label.UNSURE, text, is_detail=True)
 
 
-def status_rows(evidence: AdmissionEvidence) -> Iterator[Row]:
+def recorded_reason_rows(evidence: AdmissionEvidence) -> Iterator[Row]:
     """Yield the reason that Kueue has recorded in the Workload, if the replay may be wrong."""
     parts = evidence.verdict.not_checked
     workload = evidence.workload

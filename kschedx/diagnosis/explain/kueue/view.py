@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from kschedx.base.record import cached_property, replace
-from kschedx.diagnosis.explain.kueue.owners import QueuedIndex
+from kschedx.diagnosis.explain.kueue.owners import QueuedJobIndex
 from kschedx.model.api.kueue import KueueWorkload, LocalQueue
 from kschedx.model.api.meta import Object
 from kschedx.model.cluster.clock import Calendar
@@ -21,15 +21,15 @@ from kschedx.replay.kueue.results import AdmissionReplay, QuotaAccount, Slot
 class KueueView:
     """A snapshot with Kueue's replay, and the caches that all its Workloads share."""
 
-    def __init__(self, snapshot: Snapshot, index: QueuedIndex | None = None) -> None:
+    def __init__(self, snapshot: Snapshot, index: QueuedJobIndex | None = None) -> None:
         self.snapshot = snapshot
-        self.index = index or QueuedIndex(snapshot)
-        self.quick = False
+        self.index = index or QueuedJobIndex(snapshot)
+        self.reuses_attempts = False
         """Whether to reuse the replay's last admission attempt of each Workload.
 
         An overview of all waiting jobs sets this, because it has no time for new attempts.
         """
-        self.lower: dict[tuple[str, Slot, int], tuple[int, int]] = {}
+        self.held_by_lower_cache: dict[tuple[str, Slot, int], tuple[int, int]] = {}
         """The cache of `AdmissionEvidence.held_by_lower`, by ClusterQueue, slot and priority."""
 
     @cached_property
@@ -37,7 +37,7 @@ class KueueView:
         return replay_admission(self.snapshot)
 
     @cached_property
-    def idle(self) -> AdmissionReplay:
+    def idle_replay(self) -> AdmissionReplay:
         """A replay in which all quota is free, to find out whether a Workload could ever fit.
 
         It has only the waiting Workloads, and they are deactivated so that none takes any quota.
@@ -64,7 +64,7 @@ class KueueView:
         return by_namespace
 
     @cached_property
-    def trees(self) -> dict[str, dict[Slot, dict[str, QuotaAccount]]]:
+    def cohort_trees(self) -> dict[str, dict[Slot, dict[str, QuotaAccount]]]:
         """For each ClusterQueue, the quota accounts of all queues in its tree of cohorts.
 
         The keys are the ClusterQueue, then a slot (a flavor and a resource), and then the queue
@@ -80,20 +80,23 @@ class KueueView:
                 tree.setdefault((quota.flavor, quota.resource), {})[name] = quota
         return tree_by_queue
 
-    def around(self, queues: Iterable[str], changed: Iterable[Object] = ()) -> KueueView:
+    def restricted_to_queues(
+        self, queues: Iterable[str], changed: Iterable[Object] = ()
+    ) -> KueueView:
         """Return a smaller view for a what-if on these ClusterQueues, with the `changed` objects.
 
         It lacks the Workloads of the ClusterQueues that share no quota with `queues`.
         """
-        wanted_trees = [self.trees.get(name) for name in queues]
+        wanted_trees = [self.cohort_trees.get(name) for name in queues]
         related_queues = set()
-        for name, tree in self.trees.items():
+        for name, tree in self.cohort_trees.items():
             if any(tree is wanted for wanted in wanted_trees):
                 related_queues.add(name)
         workloads = (
             verdict.workload
             for verdict in self.replay.workloads.values()
-            if verdict.cluster_queue in related_queues or verdict.cluster_queue not in self.trees
+            if verdict.cluster_queue in related_queues
+            or verdict.cluster_queue not in self.cohort_trees
         )
         return KueueView(self._with_only(workloads).with_objects(changed), self.index)
 

@@ -17,10 +17,10 @@ from kschedx.base.record import Record, replace
 from kschedx.diagnosis.explain.leads.certainty import Certainty
 from kschedx.model.api.core import Service
 from kschedx.model.api.event import Event
-from kschedx.model.api.lease import NODE_LEASES, Lease
+from kschedx.model.api.lease import NODE_LEASE_NAMESPACE, Lease
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import SUCCEEDED, Pod
-from kschedx.model.cluster.daemon_pods import DaemonNodes
+from kschedx.model.cluster.daemon_pods import DaemonNodeFilter
 from kschedx.model.cluster.health import fault_of
 from kschedx.model.cluster.needs import Need, NeedKind
 from kschedx.model.cluster.placement import RequiredNodeAffinity
@@ -28,7 +28,7 @@ from kschedx.model.cluster.programs import (
     COMMON_WORDS,
     Program,
     has_word,
-    lasting_programs,
+    long_running_programs,
     neighbours_of,
     programs_of,
     word_scores,
@@ -41,7 +41,7 @@ from kschedx.model.ecosystem.taints import is_startup_taint
 from kschedx.model.snapshot.managed_fields import writers_of
 from kschedx.model.snapshot.snapshot import Snapshot
 
-SAYS_TEMPORARY: Final = lazy_compile(r"start|boot|init|ready")
+TEMPORARY_TAINT_WORDS: Final = lazy_compile(r"start|boot|init|ready")
 """Matches the key of a taint whose wording suggests that it is removed once a node has started."""
 
 _ATTACHER_LEASE_PREFIX: Final = "external-attacher-leader-"
@@ -93,7 +93,7 @@ class Actor(Record):
     """The node that `state` is about; empty unless each node has its own pod of the actor."""
     lease: Lease | None = None
     """The Lease with which the actor's pods elect their leader, if one was found."""
-    is_asker: bool = False
+    includes_waiting_pod: bool = False
     """Whether the waiting pod is itself a part of the actor."""
 
     @property
@@ -153,8 +153,10 @@ def find_actor(need: Need, asker: Pod, cluster: ClusterView) -> Actor:
         # A healthy program with a similar name does not show that the real actor is healthy.
         worst = replace(worst, state=ActorState.UNKNOWN, pod=None)
     removes_the_taint = bool(known.remover) and asker.name.startswith(known.remover)
-    is_part_of_actor = removes_the_taint or any(candidate.is_asker for candidate in candidates)
-    return replace(worst, is_asker=is_part_of_actor)
+    is_part_of_actor = removes_the_taint or any(
+        candidate.includes_waiting_pod for candidate in candidates
+    )
+    return replace(worst, includes_waiting_pod=is_part_of_actor)
 
 
 def _best_candidates(
@@ -190,7 +192,7 @@ def _is_overdue_startup_taint(need: Need) -> bool:
     """
     if need.kind is not NeedKind.TAINT or not need.overdue:
         return False
-    return is_startup_taint(need.name) and SAYS_TEMPORARY.search(need.name) is not None
+    return is_startup_taint(need.name) and TEMPORARY_TAINT_WORDS.search(need.name) is not None
 
 
 def _with_state(actor: Actor, waiting_pod: Pod, cluster: ClusterView) -> Actor:
@@ -198,7 +200,9 @@ def _with_state(actor: Actor, waiting_pod: Pod, cluster: ClusterView) -> Actor:
     need = actor.need
     program = actor.program
     assert program is not None
-    actor = replace(actor, is_asker=any(pod.key == waiting_pod.key for pod in program.pods))
+    actor = replace(
+        actor, includes_waiting_pod=any(pod.key == waiting_pod.key for pod in program.pods)
+    )
     pods = [
         pod for pod in program.pods if pod.key != waiting_pod.key and pod.status.phase != SUCCEEDED
     ]
@@ -225,14 +229,14 @@ def _with_state(actor: Actor, waiting_pod: Pod, cluster: ClusterView) -> Actor:
     # In a question about a workload, the "waiting pod" is a stand-in with the workload's name.
     is_stand_in = not waiting_pod.metadata.uid
     if not pods and is_stand_in and waiting_pod.key == f"{program.namespace}/{program.name}":
-        return replace(actor, is_asker=True)
-    if actor.is_asker or not cluster.snapshot.read(Pod, program.namespace):
+        return replace(actor, includes_waiting_pod=True)
+    if actor.includes_waiting_pod or not cluster.snapshot.read(Pod, program.namespace):
         return actor
     actor = replace(actor, pod=next(iter(pods), None), node=need.nodes[0] if nodes_in_need else "")
     if program.workload and program.workload.one_per_node:
-        daemon_nodes = DaemonNodes.of(program.workload)
+        daemon_nodes = DaemonNodeFilter.of(program.workload)
         for view in filter(None, map(cluster.nodes.get, need.nodes)):
-            if daemon_nodes.include(view):
+            if daemon_nodes.includes(view):
                 return replace(actor, state=ActorState.MISSING, node=view.name)
     return replace(actor, state=ActorState.ELSEWHERE if pods else ActorState.NO_PODS)
 
@@ -273,7 +277,7 @@ def _lease_of(need: Need, known: KnownActor, cluster: ClusterView) -> Lease | No
     leases = [
         lease
         for lease in snapshot.all(Lease).values()
-        if lease.namespace != NODE_LEASES and lease.name == name
+        if lease.namespace != NODE_LEASE_NAMESPACE and lease.name == name
     ]
     newest = max(leases, key=lambda lease: lease.spec.renew_time or "", default=None)
     if newest is None or not fault_of(newest, cluster):
@@ -281,7 +285,7 @@ def _lease_of(need: Need, known: KnownActor, cluster: ClusterView) -> Lease | No
     # The Lease is not renewed. If the actor has written an event since, the Lease is left over
     # from another installation.
     events = snapshot.all(Event).values()
-    event_times = (event.seen_at for event in events if event.component in known.components)
+    event_times = (event.last_seen_at for event in events if event.component in known.components)
     return None if max(event_times, default="") > (newest.spec.renew_time or "") else newest
 
 
@@ -321,8 +325,8 @@ def _search_by_name(actor: Actor, waiting_pod: Pod, snapshot: Snapshot) -> Itera
 
 def _possible_programs(actor: Actor, snapshot: Snapshot) -> list[Program]:
     """Return the programs that keep running, without those that are known not to be the actor."""
-    programs = lasting_programs(snapshot)
-    if lookalikes := actor.known.others:
+    programs = long_running_programs(snapshot)
+    if lookalikes := actor.known.excluded_pods:
         programs = [program for program in programs if not re.search(lookalikes, program.name)]
     if actor.need.kind is NeedKind.PODS:  # a database is not its own operator
         programs = [program for program in programs if not program.is_made_by(actor.need.name)]
@@ -335,11 +339,15 @@ def _spec_suits_need(program: Program, need: Need) -> bool:
     A network plugin uses the host's network and mentions "cni". The agent that removes a startup
     taint tolerates that taint by its key.
     """
-    spec = program.example.spec
+    spec = program.example_pod.spec
     if need.kind is NeedKind.NETWORK:
         return spec.host_network and program.weight_of("cni") > 0
     is_tolerated = any(toleration.key == need.name for toleration in spec.tolerations)
-    return need.kind is NeedKind.TAINT and is_tolerated and bool(SAYS_TEMPORARY.search(need.name))
+    return (
+        need.kind is NeedKind.TAINT
+        and is_tolerated
+        and bool(TEMPORARY_TAINT_WORDS.search(need.name))
+    )
 
 
 @cached_for_last
@@ -396,7 +404,7 @@ def _search_behind_service(actor: Actor, waiting_pod: Pod, snapshot: Snapshot) -
             service.spec.selector for service in services if service.namespace == program.namespace
         ]
         is_selected = any(
-            selector and selector.items() <= program.example.labels.items()
+            selector and selector.items() <= program.example_pod.labels.items()
             for selector in selectors
         )
         if is_selected:
@@ -443,7 +451,7 @@ def _search_for_creator(actor: Actor, waiting_pod: Pod, snapshot: Snapshot) -> I
             may_create = not name_words.isdisjoint(words_in(need.object_name))
         else:
             may_create = bool(role_words)
-        states = (status.state.waiting for status in program.example.status.container_statuses)
+        states = (status.state.waiting for status in program.example_pod.status.container_statuses)
         lacks_object_too = any(
             waiting and waiting.reason == "CreateContainerConfigError" for waiting in states
         )

@@ -38,7 +38,7 @@ from kschedx.model.cluster.programs import Program
 from kschedx.model.cluster.start_progress import StartProgress
 from kschedx.model.cluster.statements import Origin
 
-Follow = Callable[[Pod | Workload], "Followed | Literal['circle'] | None"]
+InvestigateActor = Callable[[Pod | Workload], "ActorFindings | Literal['circle'] | None"]
 """A function that investigates the pod or the workload of an actor.
 
 It returns None if the investigation can go no deeper, and "circle" if that pod or workload is
@@ -50,7 +50,7 @@ CIRCLE: Final = "circle"
 """The code of a lead that points back to a pod already under investigation. It is never shown."""
 
 
-class Followed(Record):
+class ActorFindings(Record):
     """What the investigation of another pod or workload has found."""
 
     lead: Lead
@@ -61,7 +61,9 @@ class Followed(Record):
     """Whether the diagnosis explains why the pod is Pending, or why the workload lacks pods."""
 
 
-def lead_about(actor: Actor, evidence: Evidence, follow: Follow) -> Lead | None:
+def lead_about_faulty_actor(
+    actor: Actor, evidence: Evidence, follow: InvestigateActor
+) -> Lead | None:
     """Return a lead if an actor has a broken pod, lacks a pod, or does not renew its Lease.
 
     Return None if the actor shows none of these faults.
@@ -82,7 +84,7 @@ def lead_about(actor: Actor, evidence: Evidence, follow: Follow) -> Lead | None:
     return None
 
 
-def lead_about_idle(actor: Actor, evidence: Evidence) -> Lead:
+def lead_about_idle_actor(actor: Actor, evidence: Evidence) -> Lead:
     """Return the lead for an actor that should have acted, although it does not look broken."""
     pod = actor.pod
     lease = actor.lease
@@ -104,7 +106,7 @@ def lead_about_idle(actor: Actor, evidence: Evidence) -> Lead:
     return replace(lead, certainty=Certainty.POSSIBLE)
 
 
-def lead_about_itself(actor: Actor, evidence: Evidence) -> Lead | None:
+def lead_about_deadlock(actor: Actor, evidence: Evidence) -> Lead | None:
     """Return a lead if a workload waits for storage or a webhook that only it could provide.
 
     The waiting pod must be a part of `actor`. Return None if there is no such deadlock, for example
@@ -132,7 +134,7 @@ def lead_about_itself(actor: Actor, evidence: Evidence) -> Lead | None:
     )
 
 
-def missing_machine(evidence: Evidence) -> Iterator[Lead]:
+def unregistered_machine_leads(evidence: Evidence) -> Iterator[Lead]:
     """Yield a lead for each machine that seems to run, but has not registered as a Node.
 
     Such machines matter only if the cluster has no nodes at all, or if a scale-up is overdue.
@@ -226,7 +228,7 @@ def actor_title(actor: Actor, program: Program) -> str:
 
 
 def _lead_about_broken_pod(
-    actor: Actor, program: Program, pod: Pod, evidence: Evidence, follow: Follow
+    actor: Actor, program: Program, pod: Pod, evidence: Evidence, follow: InvestigateActor
 ) -> Lead:
     """Return the lead about an actor whose pod is not Ready. A Pending pod is investigated too."""
     fault = fault_of(pod, evidence.cluster)
@@ -269,7 +271,7 @@ def _as_merely_starting(lead: Lead) -> Lead:
     return replace(lead, outlook=outlook)
 
 
-def _with_diagnosis_behind(lead: Lead, followed: Followed, *, in_headline: bool) -> Lead:
+def _with_diagnosis_behind(lead: Lead, followed: ActorFindings, *, in_headline: bool) -> Lead:
     """Return `lead` with the diagnosis of the actor's own pod or workload as its reason.
 
     `in_headline` says whether that diagnosis belongs in the answer's first sentence too.
@@ -278,11 +280,15 @@ def _with_diagnosis_behind(lead: Lead, followed: Followed, *, in_headline: bool)
     diagnosis = replace(followed.lead, because=further_leads, in_headline=in_headline)
     facts = lead.facts and replace(lead.facts, followed=followed.traced)
     lead = replace(lead, because=(diagnosis,), facts=facts)
-    return replace(lead, rows=(*lead.rows, *lead.behind.rows)) if lead.behind else lead
+    return (
+        replace(lead, rows=(*lead.rows, *lead.next_actor_lead.rows))
+        if lead.next_actor_lead
+        else lead
+    )
 
 
 def _lead_about_missing_pod(
-    actor: Actor, program: Program, evidence: Evidence, follow: Follow
+    actor: Actor, program: Program, evidence: Evidence, follow: InvestigateActor
 ) -> Lead:
     """Return the lead on why an actor has no pod at all, or none for the nodes that need it."""
     workload = program.workload
@@ -306,7 +312,7 @@ def _lead_about_missing_pod(
         lead = make_lead(no_pod, Row(Label.FOUND, f"{name} has pods only on other nodes"))
     else:
         followed = follow(workload)
-        if isinstance(followed, Followed) and followed.is_sure:
+        if isinstance(followed, ActorFindings) and followed.is_sure:
             row = _cause_row(f"{name} has no pod", followed.lead)
             return _with_diagnosis_behind(make_lead(no_pod, row), followed, in_headline=True)
         lead = make_lead(no_pod, Row(Label.FOUND, f"{name} {no_pod}", is_detail=True))

@@ -11,25 +11,25 @@ from typing import Final
 
 from kschedx.base.published import HIDDEN
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.model.api.pod_fields import RuleKind, Trait, fields_with, paths_of_rules
+from kschedx.model.api.pod_fields import RuleKind, Trait, fields_with, rule_path_pattern
 from kschedx.model.cluster.revisions import TemplateFieldChange
 from kschedx.model.cluster.template_differences import NODE_RULES
 from kschedx.model.ecosystem.kubelet import IMAGE_ERRORS, SANDBOX_EVENTS, VOLUME_EVENTS
 from kschedx.replay.engine.causes import claims, neighbours, placement, room
 from kschedx.replay.engine.causes.cause import Cause
 
-_NODE_RULE_PATHS: Final = paths_of_rules(*NODE_RULES, RuleKind.RUNTIME_CLASS)
+_NODE_RULE_PATHS: Final = rule_path_pattern(*NODE_RULES, RuleKind.RUNTIME_CLASS)
 """A pattern for the fields that decide which nodes a pod may use."""
 _PATHS_BY_REJECTION: Final[Mapping[type[Cause], str]] = {
     placement.NodeAffinityMismatch: _NODE_RULE_PATHS,
-    placement.UntoleratedTaint: paths_of_rules(RuleKind.TOLERATION),
-    neighbours.NoPodToBeNear: paths_of_rules(RuleKind.POD_AFFINITY),
-    neighbours.PodToBeApartFrom: paths_of_rules(RuleKind.ANTI_AFFINITY),
-    neighbours.SkewTooLarge: paths_of_rules(RuleKind.SPREAD),
-    neighbours.SpreadLabelMissing: paths_of_rules(RuleKind.SPREAD),
-    room.HostPortTaken: paths_of_rules(RuleKind.HOST_PORT),
-    room.InsufficientResource: paths_of_rules(RuleKind.PRIORITY_CLASS, RuleKind.RUNTIME_CLASS),
-    claims.ClaimCause: paths_of_rules(RuleKind.CLAIM),
+    placement.UntoleratedTaint: rule_path_pattern(RuleKind.TOLERATION),
+    neighbours.PodAffinityNotMet: rule_path_pattern(RuleKind.POD_AFFINITY),
+    neighbours.PodAntiAffinityConflict: rule_path_pattern(RuleKind.ANTI_AFFINITY),
+    neighbours.SkewTooLarge: rule_path_pattern(RuleKind.SPREAD),
+    neighbours.SpreadLabelMissing: rule_path_pattern(RuleKind.SPREAD),
+    room.HostPortTaken: rule_path_pattern(RuleKind.HOST_PORT),
+    room.InsufficientResource: rule_path_pattern(RuleKind.PRIORITY_CLASS, RuleKind.RUNTIME_CLASS),
+    claims.ClaimCause: rule_path_pattern(RuleKind.CLAIM),
 }
 """For each reason why a node rejects a pod, a pattern for the fields that can cause it.
 
@@ -48,7 +48,7 @@ _RUNTIME_PATHS: Final = f"^(?!{_SCHEDULER_ONLY_FIELDS})"
 """A pattern for all fields except those that only the scheduler reads."""
 
 
-def suspects(
+def suspect_changes(
     changes: Iterable[TemplateFieldChange], evidence: Evidence, error_text: str
 ) -> list[TemplateFieldChange]:
     """Return the changes that can cause the pod's problem, the most likely first.
@@ -62,19 +62,19 @@ def suspects(
     possible_causes = [
         change
         for change in changes
-        if can_cause(change, evidence) or (mention_counts and is_named(change, error_text))
+        if can_cause(change, evidence) or (mention_counts and is_mentioned_in(change, error_text))
     ]
     return sorted(
         possible_causes,
         key=lambda change: (
-            not is_named(change, error_text),
+            not is_mentioned_in(change, error_text),
             not change.path.endswith(".image"),
             HIDDEN in (change.before, change.after),
         ),
     )
 
 
-def is_named(change: TemplateFieldChange, text: str) -> bool:
+def is_mentioned_in(change: TemplateFieldChange, text: str) -> bool:
     """Return whether `text` mentions a change: its new value, or for a request, the resource."""
     value = change.path.rpartition("requests.")[2] if "requests." in change.path else change.after
     whole_word = rf"(?<![\w.-]){re.escape(value)}(?![\w-])"

@@ -15,39 +15,44 @@ from typing import Final, NamedTuple
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record
-from kschedx.base.similar import likely_intended_name, near_names
+from kschedx.base.similar import likely_intended_name, typos_and_variants
 from kschedx.base.words import format_count, inflect, join_few_names
-from kschedx.diagnosis.explain.blame import gets_further, with_previous_revision, with_template
+from kschedx.diagnosis.explain.blame import gets_further, repair_by_rollback, repair_with_template
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.outlook import STAYS
 from kschedx.diagnosis.explain.leads.certainty import Certainty
-from kschedx.diagnosis.explain.leads.changes import can_cause, is_named, suspects
+from kschedx.diagnosis.explain.leads.changes import can_cause, is_mentioned_in, suspect_changes
 from kschedx.diagnosis.explain.leads.lead import Lead, LeadFacts
 from kschedx.diagnosis.explain.meant_values import MeantValue
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.core import ServiceAccount
-from kschedx.model.api.field_paths import field_at, is_item, with_field
+from kschedx.model.api.field_paths import field_at, is_list_step, with_field
 from kschedx.model.api.json_patch import as_document, escape_key
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.scheduling import PriorityClass, RuntimeClass
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.api.workloads.workload import REVISION_LABEL, PodOwner, Templated, Workload
-from kschedx.model.cluster.events import Reported
+from kschedx.model.cluster.events import ReportedMessage
 from kschedx.model.cluster.existing_names import MAY_BE_REFUSED, NamingField
 from kschedx.model.cluster.names import object_key, object_name
 from kschedx.model.cluster.needs import RETRY_SECONDS, Need
-from kschedx.model.cluster.operators import operator_of, operator_of_pod, pause_of, whole_resource
+from kschedx.model.cluster.operators import (
+    describe_pause,
+    operator_of,
+    operator_of_pod,
+    whole_resource,
+)
 from kschedx.model.cluster.owners import owners_of
 from kschedx.model.cluster.ownership import Owner, ordinal_of, owner_of, pods_by_owner, pods_of
 from kschedx.model.cluster.programs import programs_of
 from kschedx.model.cluster.revisions import (
-    HIDDEN,
+    HIDDEN_VALUE,
     TemplateFacts,
     TemplateFieldChange,
     changes_since,
-    is_first_of_revision,
+    is_in_unproven_rollout,
     is_of_revision,
     kind_referred_to,
     previous_revision,
@@ -90,14 +95,14 @@ _REFERENCE_POINTERS: Final = {
 """For each kind of object, a pattern for the JSON pointers at which a pod's spec names one."""
 
 
-def similar_object(need: Need, evidence: Evidence) -> Lead | None:
+def lead_about_similar_name(need: Need, evidence: Evidence) -> Lead | None:
     """Return a lead if an object exists whose name is almost that of the one that a pod lacks."""
     kind = need.object_kind
     missing_name = need.object_name
     user_by_name = _existing_names(kind, evidence)
     if kind in (PriorityClass.kind_name, RuntimeClass.kind_name):
         # For a class, a variant of the name counts too, and not only a typo.
-        meant = next(iter(near_names(missing_name, user_by_name)), "")
+        meant = next(iter(typos_and_variants(missing_name, user_by_name)), "")
     else:
         meant = likely_intended_name(missing_name, user_by_name)
     requirements = requirements_of(evidence.pod, evidence.snapshot) or ()
@@ -156,7 +161,7 @@ def _names_used_in_template(kind: str, facts: TemplateFacts, workload_title: str
     return user_by_name
 
 
-def compared(evidence: Evidence, diagnosis: Diagnosis) -> Iterator[Lead]:
+def leads_from_comparisons(evidence: Evidence, diagnosis: Diagnosis) -> Iterator[Lead]:
     """Yield the leads from comparing a stuck pod with its neighbours, template and predecessors."""
     # A change is more suspect if the diagnosis's fields, such as an image, have its new value.
     facts_text = " ".join(str(getattr(diagnosis, name)) for name in diagnosis.__struct_fields__)
@@ -171,7 +176,7 @@ def compared(evidence: Evidence, diagnosis: Diagnosis) -> Iterator[Lead]:
         is_stuck = not progress.is_starting_normally
     else:
         is_stuck = not pod.ready and not pod.terminal
-    if not (evidence.exists and is_stuck) or pod.terminating:
+    if not (evidence.pod_exists and is_stuck) or pod.terminating:
         return
     owner = evidence.template_owner
     lead = _lead_about_faulty_node(progress, evidence) if progress is not None else None
@@ -186,7 +191,7 @@ def compared(evidence: Evidence, diagnosis: Diagnosis) -> Iterator[Lead]:
         yield from _leads_about_waiting_rollout(owner, evidence)
 
 
-def _may_be_fault_of_node(symptom: Reported) -> bool:
+def _may_be_fault_of_node(symptom: ReportedMessage) -> bool:
     """Return whether the kubelet's error about a pod leaves open that the node is to blame."""
     if symptom.reason == "CrashLoopBackOff" or symptom.meaning not in _VAGUE_MEANINGS:
         return False
@@ -271,7 +276,7 @@ def _lead_about_outdated_pod(owner: Templated | None, evidence: Evidence) -> Lea
         # Only a Job's template gets the API server's defaults for its other fields.
         changes = [change for change in all_changes if _COMPARABLE_JOB_FIELDS.search(change.path)]
         if changes:
-            with_new_template = with_template(job.template, cron_job.template, evidence)
+            with_new_template = repair_with_template(job.template, cron_job.template, evidence)
             if not gets_further(with_new_template, evidence):
                 return None
         name = f"CronJob {cron_job.name}"
@@ -310,7 +315,7 @@ class _Rollout(Record):
 
     new_pods: Sequence[Pod]
     change: TemplateFieldChange
-    symptom: Reported | None
+    symptom: ReportedMessage | None
     """The error that the kubelet reports about the pod; None if there is none."""
     is_named: bool
     """Whether the error or the diagnosis has the change's new value."""
@@ -368,7 +373,7 @@ def _lead_about_last_change(
     new_pods = [pod for pod in pods if is_of_revision(pod, newest)]
     is_about_new_pod = evidence.subject is not None or is_of_revision(evidence.pod, newest)
     old_ready_count = sum(pod.ready and is_of_revision(pod, previous) for pod in pods)
-    is_under_way = old_ready_count or is_first_of_revision(
+    is_under_way = old_ready_count or is_in_unproven_rollout(
         evidence.pod, owner, evidence.cluster, RETRY_SECONDS
     )
     if not (is_about_new_pod and is_under_way) or any(pod.ready for pod in new_pods):
@@ -376,19 +381,21 @@ def _lead_about_last_change(
 
     symptom = evidence.progress.symptom if evidence.progress is not None else None
     error_text = f"{facts_text} {symptom.text if symptom else ''}"
-    changes = suspects(template_facts(owner, snapshot).changes, evidence, error_text)
+    changes = suspect_changes(template_facts(owner, snapshot).changes, evidence, error_text)
     if not changes:
         return None
     # A change whose new value is known to be wrong goes first.
-    wrong_change, correction = next(earlier_values(changes, evidence, error_text), (None, None))
+    wrong_change, correction = next(wrong_new_values(changes, evidence, error_text), (None, None))
     is_wrong = wrong_change is not None
     changes.sort(key=lambda change: change is not wrong_change)
-    rollout = _Rollout(new_pods, changes[0], symptom, is_wrong or is_named(changes[0], error_text))
+    rollout = _Rollout(
+        new_pods, changes[0], symptom, is_wrong or is_mentioned_in(changes[0], error_text)
+    )
     blame = next((rule for rule in _BLAME_RULES if rule.applies(rollout)), None)
     is_named_on_node = rollout.is_named and not rollout.gets_no_node()
     if blame is None or not (old_ready_count or is_wrong or is_named_on_node):
         return None
-    if not gets_further(with_previous_revision(evidence), evidence):
+    if not gets_further(repair_by_rollback(evidence), evidence):
         return None  # the pod would be just as stuck without the change
 
     number = revision_number(newest)
@@ -437,7 +444,7 @@ def _leads_about_waiting_rollout(owner: Templated | None, evidence: Evidence) ->
     resource = operator_of_pod(pod, snapshot)  # the custom resource, such as a Kafka
     resource = resource and whole_resource(resource, pod)
     replacement = resource and REPLACEMENTS.get((resource.group, resource.kind))
-    if not (resource and replacement) or pause_of(resource, pod.namespace, snapshot):
+    if not (resource and replacement) or describe_pause(resource, pod.namespace, snapshot):
         return
     if owner is not None:
         is_rolled_out = (replacement.deletes_pods or owner.replaces_pods) and not owner.partition
@@ -490,7 +497,7 @@ def _count_old_ready_pods(
     return count
 
 
-def earlier_values(
+def wrong_new_values(
     changes: Sequence[TemplateFieldChange], evidence: Evidence, error_text: str
 ) -> Iterator[tuple[TemplateFieldChange, MeantValue]]:
     """Yield each change whose new value is wrong, with a correction back to the earlier value.
@@ -499,7 +506,7 @@ def earlier_values(
     """
     spec = as_document(evidence.pod.spec)
     for change in changes:
-        if change.after in ("", HIDDEN):
+        if change.after in ("", HIDDEN_VALUE):
             continue
         new_value, old_value = _new_and_old_value(change)
         path = change.steps
@@ -509,7 +516,7 @@ def earlier_values(
             pointer_pattern = rf"{path[-1]}/\d+"
             path = (*path, f"[{values.index(new_value)}]")
 
-        is_in_error = is_named(change, error_text) or path[-1] in error_text.split()
+        is_in_error = is_mentioned_in(change, error_text) or path[-1] in error_text.split()
         if kind_referred_to(change.path):
             # Objects such as Secrets are not read, so only the error shows that one is missing.
             is_wrong = is_in_error
@@ -518,9 +525,9 @@ def earlier_values(
         else:
             document = with_field(spec, path, new_value) if field_at(spec, path) is None else spec
             field = NamingField(document, path, evidence.pod.namespace, evidence.snapshot)
-            is_wrong = field.names_nothing
+            is_wrong = field.is_dangling
 
-        if is_wrong and old_value not in ("", HIDDEN):
+        if is_wrong and old_value not in ("", HIDDEN_VALUE):
             yield change, MeantValue(change.field_name, new_value, old_value, pointer_pattern)
         elif is_wrong and (old_key := _replaced_key(change, changes)):
             yield change, MeantValue(f"key of {path[-2]}", path[-1], old_key, path[-2])
@@ -528,7 +535,7 @@ def earlier_values(
 
 def _as_pattern(step: str) -> str:
     """Return a regular expression for one step of a field's path in a JSON pointer."""
-    return r"\d+" if is_item(step) else re.escape(escape_key(step))
+    return r"\d+" if is_list_step(step) else re.escape(escape_key(step))
 
 
 def _new_and_old_value(change: TemplateFieldChange) -> tuple[str, str]:

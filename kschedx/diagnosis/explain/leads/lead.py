@@ -100,7 +100,7 @@ class Lead(Record):
         return next((lead for lead in reversed(self.chain) if lead.need), self)
 
     @property
-    def behind(self) -> Lead | None:
+    def next_actor_lead(self) -> Lead | None:
         """The lead about what this lead's broken actor waits for in turn; None if there is none."""
         leads = (lead for diagnosis in self.because for lead in diagnosis.because)
         return next((lead for lead in leads if lead.in_headline or lead.need), None)

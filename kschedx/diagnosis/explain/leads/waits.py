@@ -17,7 +17,7 @@ from kschedx.model.api.event import Event
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.deployment import Deployment
-from kschedx.model.cluster.accounting import is_extended
+from kschedx.model.cluster.accounting import is_extended_resource
 from kschedx.model.cluster.needs import Need, NeedKind
 from kschedx.model.cluster.ownership import is_one_per_node
 from kschedx.model.ecosystem.actors import KNOWN_ACTORS
@@ -78,7 +78,7 @@ def _seconds_preemption_was_possible(evidence: Evidence) -> int | None:
     """
     victims = evidence.preemption.victims if evidence.preemption else ()
     pods = [evidence.snapshot.all(Pod)[victim.pod.key] for victim in victims]
-    return None if any(pod.terminating for pod in pods) else evidence.lasted(pods)
+    return None if any(pod.terminating for pod in pods) else evidence.seconds_together_with(pods)
 
 
 def _needs_for_new_node(evidence: Evidence) -> Iterator[Need]:
@@ -136,7 +136,9 @@ def _agent_work_for(cause: Cause) -> tuple[NeedKind, str] | None:
             describes_machine = key in GROUP_LABELS or "/instance-" in key
             is_set_by_agent = is_set_by_a_product(key) and not describes_machine
             return (NeedKind.LABEL, key) if is_set_by_agent else None
-        case InsufficientResource(resource=resource, allocatable=0) if is_extended(resource):
+        case InsufficientResource(resource=resource, allocatable=0) if is_extended_resource(
+            resource
+        ):
             return NeedKind.RESOURCE, resource
     return None
 

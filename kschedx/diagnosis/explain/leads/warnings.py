@@ -47,7 +47,7 @@ def reported_faults(
             yield replace(lead, rows=(row,)) if _is_asked_about(item, evidence) else lead
 
 
-def node_not_ready(evidence: Evidence) -> Iterator[Lead]:
+def unready_node_leads(evidence: Evidence) -> Iterator[Lead]:
     """Yield a lead if the pod does not start, and its node reports that it is not Ready.
 
     A node that only lacks its network is left to the lead about the network plugin.
@@ -58,7 +58,7 @@ def node_not_ready(evidence: Evidence) -> Iterator[Lead]:
         return
     if progress.node_ready != "False" or progress.is_starting_normally:
         return
-    has_symptom = progress.container is not None or progress.setback is not None
+    has_symptom = progress.container is not None or progress.setup_failure is not None
     if has_symptom and not node.lacks_network and (fault := fault_of(node, evidence.cluster)):
         lead = _lead_from_fault("condition", node, fault, evidence)
         yield replace(lead, subject=f"Node {node.name}", in_headline=True)

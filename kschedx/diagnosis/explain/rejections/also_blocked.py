@@ -21,7 +21,7 @@ from kschedx.diagnosis.explain.rejections.blockers import (
     blockers,
     causes_of,
     node_results,
-    traces_of_all,
+    traces_of_all_nodes,
 )
 from kschedx.diagnosis.explain.topic import Topic, TopicParagraph
 from kschedx.model.cluster.pod_view import PodView
@@ -179,7 +179,7 @@ def also_blocked(
         by_node = rules.traces(cluster, every=True)
     except CycleError as error:
         return replace(result, error=str(error))
-    traces = list(traces_of_all(by_node, rules.narrowed_by, cluster.nodes))
+    traces = list(traces_of_all_nodes(by_node, rules.narrowed_by, cluster.nodes))
     node_blockers, combinations = blockers({trace.node: trace for trace in traces})
     return replace(
         result,
@@ -191,7 +191,7 @@ def also_blocked(
     )
 
 
-def assumptions(resolved: IgnoredRejection) -> Iterator[str]:
+def describe_as_fixed(resolved: IgnoredRejection) -> Iterator[str]:
     """Yield phrases that describe a pod's problem as fixed."""
     for name, state in _assumed_states(resolved):
         yield f"{name} {state}"

@@ -23,8 +23,8 @@ from kschedx.replay.engine.attempt import Attempt, NodeScore
 from kschedx.replay.engine.causes.cause import NOT_CHECKED, Cause, FilterResult
 from kschedx.replay.engine.causes.optional import TOO_FEW_DEVICES
 from kschedx.replay.engine.causes.placement import (
+    ExcludedByPreFilter,
     NodeCordoned,
-    NodesNotSatisfying,
     UntoleratedTaint,
 )
 from kschedx.replay.engine.traces import AlikeNodes, NodeTrace, PluginResult, Traces
@@ -145,7 +145,7 @@ def is_cordon(cause: Cause) -> bool:
     return isinstance(cause, NodeCordoned) or is_cordon_taint(cause)
 
 
-def traces_of_all(
+def traces_of_all_nodes(
     traces: Mapping[str, NodeTrace], narrowed_by: tuple[str, ...], node_names: Iterable[str]
 ) -> Iterator[NodeTrace]:
     """Yield a filter result for each node in `node_names`.
@@ -153,7 +153,7 @@ def traces_of_all(
     The results come from `traces`. A node that is missing there is reported as excluded by the
     PreFilter plugins in `narrowed_by`.
     """
-    excluded = (PluginResult("", (NodesNotSatisfying(narrowed_by),)),)
+    excluded = (PluginResult("", (ExcludedByPreFilter(narrowed_by),)),)
     for name in node_names:
         trace = traces.get(name)
         yield NodeTrace(name, excluded) if trace is None else trace
@@ -194,12 +194,12 @@ class _Rejection(Record):
         """Return the node that lacks the least. Of several such nodes, return the first."""
         group = self.nodes
         if self.cause.pattern() is self.cause:  # the cause has no amounts that differ by node
-            return _ClosestNode(group.places[0], group.example.node, self.cause)
+            return _ClosestNode(group.positions[0], group.example.node, self.cause)
         cause_by_node = group.cause_at(group.example.causes.index(self.cause))
         missing = [cause.short_by() or 0 for cause in cause_by_node.values()]
         index = missing.index(min(missing))
         name, cause = next(islice(cause_by_node.items(), index, None))
-        return _ClosestNode(group.places[index], name, cause)
+        return _ClosestNode(group.positions[index], name, cause)
 
 
 def blockers(
@@ -250,7 +250,7 @@ def blockers(
     return tuple(grouped), tuple(combinations)
 
 
-def blockers_of_all(
+def blockers_of_all_nodes(
     traces: Mapping[str, NodeTrace], narrowed_by: tuple[str, ...], node_names: Iterable[str]
 ) -> tuple[tuple[Blocker, ...], tuple[Combination, ...]]:
     """Group all nodes by the causes that keep the pod off them.
@@ -261,7 +261,7 @@ def blockers_of_all(
     excluded = tuple(filterfalse(traces.keys().__contains__, node_names))
     if not excluded:
         return blockers(traces)
-    with_one_excluded = traces_of_all(traces, narrowed_by, [*traces, excluded[0]])
+    with_one_excluded = traces_of_all_nodes(traces, narrowed_by, [*traces, excluded[0]])
     grouped, combinations = blockers({trace.node: trace for trace in with_one_excluded})
     # The blocker of the excluded node always comes last. Extend it to all excluded nodes.
     last = replace(grouped[-1], nodes=excluded, alone=excluded, details=(Detail("", excluded),))
@@ -358,7 +358,7 @@ def _device_distance(cause: Cause) -> tuple[int, ...]:
 def _importance(blocker: Blocker, node_count: int) -> tuple[bool, bool, bool, int, int, str, str]:
     """Return a sort key that puts the most important blocker first."""
     return (
-        blocker.cause.code == NodesNotSatisfying.code,
+        blocker.cause.code == ExcludedByPreFilter.code,
         not blocker.checked,
         len(blocker.nodes) < node_count,
         -len(blocker.alone),
@@ -385,7 +385,7 @@ def node_results(
 
 def unchecked_nodes(attempt: Attempt) -> tuple[str, ...]:
     """Return the nodes whose result is unknown because a rule could not be checked."""
-    return attempt.grouped.with_outcome(NOT_CHECKED)
+    return attempt.grouped.nodes_with_outcome(NOT_CHECKED)
 
 
 def unchecked_causes(attempt: Attempt) -> tuple[ReportedCause, ...]:

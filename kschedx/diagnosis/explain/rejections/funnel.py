@@ -15,11 +15,11 @@ from typing import Final, NamedTuple, TypeVar
 from kschedx.base.deferred import ByClass, inherited_entry
 from kschedx.base.record import Record, cached_property
 from kschedx.diagnosis.explain.rejections.blockers import is_cordon, is_cordon_taint
-from kschedx.model.cluster.accounting import is_extended
+from kschedx.model.cluster.accounting import is_extended_resource
 from kschedx.model.cluster.node_kinds import closed_control_plane
 from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.cluster.views import ClusterView
-from kschedx.model.ecosystem.taints import CONTROL_PLANE, STARTING, TEMPORARY
+from kschedx.model.ecosystem.taints import CONTROL_PLANE, STARTUP_SUFFIXES, TEMPORARY
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes import claims, legacy, neighbours, placement, room
 from kschedx.replay.engine.causes.cause import NOT_CHECKED, Cause, FilterFailed
@@ -59,7 +59,7 @@ class FunnelStage(enum.IntEnum):
 
 
 _STAGES: Final[ByClass[FunnelStage]] = {
-    placement.NodesNotSatisfying: FunnelStage.PINNED,
+    placement.ExcludedByPreFilter: FunnelStage.PINNED,
     placement.OtherNodeNamed: FunnelStage.PINNED,
     claims.ClaimCause: FunnelStage.VOLUMES,
     claims.StorageExhausted: FunnelStage.CAPACITY,
@@ -74,8 +74,8 @@ _STAGES: Final[ByClass[FunnelStage]] = {
     RESOURCE_NOT_OFFERED: FunnelStage.HARDWARE,
     placement.UntoleratedTaint: FunnelStage.TAINTS,
     placement.NodeCordoned: FunnelStage.STATE,
-    neighbours.NoPodToBeNear: FunnelStage.NEIGHBOURS,
-    neighbours.PodToBeApartFrom: FunnelStage.NEIGHBOURS,
+    neighbours.PodAffinityNotMet: FunnelStage.NEIGHBOURS,
+    neighbours.PodAntiAffinityConflict: FunnelStage.NEIGHBOURS,
     neighbours.RepelledByPod: FunnelStage.NEIGHBOURS,
     neighbours.SkewTooLarge: FunnelStage.NEIGHBOURS,
     room.HostPortTaken: FunnelStage.NEIGHBOURS,
@@ -99,10 +99,10 @@ def stage_of(cause: Cause) -> FunnelStage:
         if cause.allocatable == 0:
             return FunnelStage.HARDWARE
     elif isinstance(cause, placement.UntoleratedTaint):
-        if cause.key.startswith(TEMPORARY) or cause.key.endswith(STARTING):
+        if cause.key.startswith(TEMPORARY) or cause.key.endswith(STARTUP_SUFFIXES):
             return FunnelStage.STATE
     elif isinstance(cause, TOO_FEW_DEVICES.if_loaded):
-        has_suitable_devices = all(request.matching_count for request in cause.lacking)
+        has_suitable_devices = all(request.matching_count for request in cause.unmet_requests)
         if not has_suitable_devices:
             return FunnelStage.HARDWARE
     return _stage_of_type(type(cause))
@@ -184,7 +184,7 @@ class Funnel(Record, dict=True):
     """The nodes of the node pools that the pod is not meant for, and may not use."""
 
     @cached_property
-    def left(self) -> tuple[RejectionGroup, ...]:
+    def remaining_groups(self) -> tuple[RejectionGroup, ...]:
         """The groups of nodes that the pod may use, because no permanent cause excludes them.
 
         If every node has a permanent cause, these are the nodes that pass the most checks. The
@@ -201,13 +201,13 @@ class Funnel(Record, dict=True):
 
     @cached_property
     def excluded(self) -> tuple[RejectionGroup, ...]:
-        """The groups of the nodes that are not in `left`, mostly for a label or a taint."""
+        """The groups of the nodes outside `remaining_groups`, mostly for a label or a taint."""
         return tuple(without_nodes(self.groups, frozenset(self.remaining_nodes)))
 
     @cached_property
     def remaining_nodes(self) -> tuple[str, ...]:
-        """The names of the nodes in `left`, which are those that the diagnosis is about."""
-        return tuple(chain.from_iterable(group.nodes for group in self.left))
+        """The names of the nodes in `remaining_groups`, which the diagnosis is about."""
+        return tuple(chain.from_iterable(group.nodes for group in self.remaining_groups))
 
     def causes(self, kind: type[C], groups: Iterable[RejectionGroup] | None = None) -> dict[str, C]:
         """Return each node's main cause if it has the type `kind`, by node name.
@@ -275,7 +275,7 @@ def funnel_of(
     causes_by_key = {key: attempt.grouped.merge(part) for key, part in parts.items()}
     if attempt.narrowed_to is not None:
         # A PreFilter plugin has limited the pod to some nodes, so the others have no results.
-        cause = placement.NodesNotSatisfying(attempt.narrowed_by)
+        cause = placement.ExcludedByPreFilter(attempt.narrowed_by)
         if skipped := {name: cause for name in cluster.nodes if name not in attempt.traces}:
             causes_by_key[FunnelStage.PINNED, cause.code, ""] = dict(skipped)
 
@@ -313,7 +313,7 @@ def _few_unavailable_nodes(
     return names.difference(cordoned) if uncordoning_is_enough else names
 
 
-def changes_funnel(
+def resource_changes_funnel(
     attempt: Attempt, cluster: ClusterView, recoverable: Collection[str], resource: str
 ) -> bool:
     """Return whether `funnel_of` may count a node differently if it is given this resource."""
@@ -400,7 +400,7 @@ def _choose_main_cause(causes: Sequence[Cause], resource: str) -> _MainCause:
 
 
 def _is_device(cause: Cause) -> bool:
-    return isinstance(cause, room.InsufficientResource) and is_extended(cause.resource)
+    return isinstance(cause, room.InsufficientResource) and is_extended_resource(cause.resource)
 
 
 def _merge_if_many(groups: list[RejectionGroup]) -> list[RejectionGroup]:

@@ -26,7 +26,7 @@ from kschedx.diagnosis.explain.rejections.funnel import (
 from kschedx.diagnosis.explain.resources.requests import resource_request
 from kschedx.diagnosis.explain.resources.room import is_resized, reserving_pods
 from kschedx.model.api.node import Taint
-from kschedx.model.api.quantity import show, show_shortfall
+from kschedx.model.api.quantity import show_amount, show_shortfall
 from kschedx.model.cluster.names import topology_word
 from kschedx.model.cluster.ownership import is_one_per_node
 from kschedx.model.cluster.pod_view import PodView
@@ -109,8 +109,8 @@ def describe_shortfalls(blockers: Iterable[Blocker], evidence: Evidence) -> Iter
         request = resource_request(evidence.attempt.pod, resource)
         missing = show_shortfall(resource, blocker.short_by, facts["allocatable"])
         parts = [f"{node} is short of {resource} by {missing}"]
-        if not request.plain:
-            parts.append(f"the request is {request.sum()}")
+        if not request.is_single_container:
+            parts.append(f"the request is {request.format_as_sum()}")
         if holders := _describe_holders(node, resource, evidence):
             parts.append(f"in use: {holders}")
         yield "; ".join(parts)
@@ -136,7 +136,7 @@ def _describe_holders(node: str, resource: str, evidence: Evidence) -> str:
         rest = holders[_MAX_HOLDERS:]
         others = Holder(f"in {len(rest)} more", sum(holder.amount for holder in rest))
         holders = [*holders[:_MAX_HOLDERS], others]
-    return " + ".join(f"{show(resource, holder.amount)} {holder.name}" for holder in holders)
+    return " + ".join(f"{show_amount(resource, holder.amount)} {holder.name}" for holder in holders)
 
 
 def _name_pods_on_node(workload: str, pods: list[PodView], evidence: Evidence) -> str:
@@ -200,7 +200,7 @@ def _foreign_row(foreign: Set[str], evidence: Evidence) -> FunnelRow:
     elif foreign.isdisjoint(access.tolerated):
         code = placement.UntoleratedTaint.code
         problem = _have("taints that it does not tolerate")
-    return FunnelRow(code, problem.about(nodes), permanent=True, nodes=nodes, is_foreign=True)
+    return FunnelRow(code, problem.text_for(nodes), permanent=True, nodes=nodes, is_foreign=True)
 
 
 def _with_pools(row: FunnelRow, target_pools: TargetPools) -> FunnelRow:
@@ -235,7 +235,7 @@ class Predicate(NamedTuple):
     has_colon: bool = False
     """Whether `rest` has a colon. An answer's first sentence has one already, and avoids these."""
 
-    def about(self, nodes: Sized) -> str:
+    def text_for(self, nodes: Sized) -> str:
         """Return the words in the form that agrees with the number of nodes."""
         return f"{inflect(len(nodes), _SINGULAR.get(self.verb, self.verb), self.verb)} {self.rest}"
 
@@ -252,10 +252,10 @@ _LACK_LABELS: Final = _do("not have the labels that it requires")
 
 def describe_rejection(group: RejectionGroup, evidence: Evidence) -> str:
     """Return why the group's nodes reject the pod, such as "are cordoned" or "is cordoned"."""
-    return predicate(group, evidence).about(group.nodes)
+    return predicate_for(group, evidence).text_for(group.nodes)
 
 
-def predicate(group: RejectionGroup, evidence: Evidence) -> Predicate:
+def predicate_for(group: RejectionGroup, evidence: Evidence) -> Predicate:
     """Return why the group's nodes reject the pod, for any number of nodes."""
     if group.stage is FunnelStage.RESERVED:
         return _are("in the control plane and cordoned")
@@ -274,7 +274,7 @@ def phrased_groups(
     causes_by_wording: dict[tuple[FunnelStage, str, tuple[Predicate, ...]], dict[str, Cause]] = {}
     for group in groups:
         unavailable = evidence.funnel.unavailable if group.stage > FunnelStage.STATE else ()
-        main = predicate(group, evidence)
+        main = predicate_for(group, evidence)
         if group.causes.keys().isdisjoint(unavailable):
             key = group.stage, group.cause.code, (main,)
             causes_by_wording.setdefault(key, {}).update(group.causes)
@@ -287,7 +287,7 @@ def phrased_groups(
 
     phrased = []
     for (stage, _, predicates), causes in causes_by_wording.items():
-        text = ", and also ".join(problem.about(causes) for problem in predicates)
+        text = ", and also ".join(problem.text_for(causes) for problem in predicates)
         phrased.append((RejectionGroup(stage, causes), text))
     return phrased
 
@@ -297,7 +297,7 @@ def _describe_unavailability(node: str, evidence: Evidence) -> Predicate:
     causes = evidence.causes.by_node[node]
     state_causes = (cause for cause in causes if stage_of(cause) is FunnelStage.STATE)
     main = min(state_causes, key=is_cordon)
-    return predicate(RejectionGroup(FunnelStage.STATE, {node: main}), evidence)
+    return predicate_for(RejectionGroup(FunnelStage.STATE, {node: main}), evidence)
 
 
 _PHRASE_FOR_MIXED_CAUSES: Final = {
@@ -323,16 +323,16 @@ def describe_obstacle(groups: Sequence[RejectionGroup], evidence: Evidence) -> s
     has = inflect(len(group.nodes), "has", "have")
     # These causes get a shorter phrase than in the table, without the pod, taint or label.
     if (
-        isinstance(cause, neighbours.PodToBeApartFrom)
+        isinstance(cause, neighbours.PodAntiAffinityConflict)
         and topology_word(cause.topology_key) == "node"
     ):
         return f"{has} a pod that its anti-affinity avoids"
     if group.stage is FunnelStage.TAINTS and getattr(cause, "key", "") not in CONTROL_PLANE:
         return f"{has} a taint that it does not tolerate"
     if isinstance(cause, placement.NodeAffinityMismatch):
-        return _LACK_LABELS.about(group.nodes)
-    problem = predicate(group, evidence)
-    return "" if problem.has_colon else problem.about(group.nodes)
+        return _LACK_LABELS.text_for(group.nodes)
+    problem = predicate_for(group, evidence)
+    return "" if problem.has_colon else problem.text_for(group.nodes)
 
 
 def cordoned_among(nodes: Iterable[str], evidence: Evidence) -> list[str]:
@@ -361,7 +361,7 @@ def name_or_count(nodes: Sequence[str]) -> str:
     return inflect(len(nodes), nodes[0], f"{len(nodes)} nodes")
 
 
-def shortfall(group: RejectionGroup, evidence: Evidence) -> str:
+def describe_free_and_needed(group: RejectionGroup, evidence: Evidence) -> str:
     """Return words such as " (at most 500m of the 2000m needed)"; empty unless room is short.
 
     The first amount is the most that a node has free, or its whole size if all are too small.
@@ -377,7 +377,7 @@ def shortfall(group: RejectionGroup, evidence: Evidence) -> str:
     if requested <= most:
         most = max(0, *(cause.allocatable - cause.used for cause in causes))
         # After a simulated change, say so if the amount differs from what the cluster has today.
-        nodes_today = evidence.before.nodes if evidence.before else {}
+        nodes_today = evidence.cluster_before.nodes if evidence.cluster_before else {}
         free_today = [
             max(0, nodes_today[name].free(resource)) for name in group.nodes if name in nodes_today
         ]
@@ -405,7 +405,7 @@ def _describe_taint(
     if is_cordon_taint(cause):
         return _are("cordoned")
     if cause.key in TROUBLES:
-        return _are(TROUBLES[cause.key].words)
+        return _are(TROUBLES[cause.key].description)
     if cause.key in LEAVING:
         return _are("about to be removed")
     if cause.key in CONTROL_PLANE:
@@ -453,7 +453,7 @@ def _plural_of_domain(topology_key: str) -> str:
 
 
 def _describe_avoided_pods(
-    cause: neighbours.PodToBeApartFrom, group: RejectionGroup, evidence: Evidence
+    cause: neighbours.PodAntiAffinityConflict, group: RejectionGroup, evidence: Evidence
 ) -> Predicate:
     """Describe the pods that the anti-affinity avoids, by name if they share one workload."""
     pod_keys = {other.pod for other in group.causes.values() if isinstance(other, type(cause))}
@@ -505,7 +505,7 @@ def _describe_storage(
 
 _PHRASES: Final[ByClass[Callable[[Any, RejectionGroup, Evidence], Predicate]]] = {
     # Labels, taints and the state of nodes
-    placement.NodesNotSatisfying: lambda *_: _are("excluded, as it is tied to another node"),
+    placement.ExcludedByPreFilter: lambda *_: _are("excluded, as it is tied to another node"),
     placement.NodeAffinityMismatch: _describe_labels,
     placement.EnforcedAffinityMismatch: lambda *_: _do("not match the scheduler's addedAffinity"),
     placement.FeatureNotDeclared: lambda cause, *_: _lack(
@@ -539,10 +539,10 @@ _PHRASES: Final[ByClass[Callable[[Any, RejectionGroup, Evidence], Predicate]]] =
     neighbours.AffinityLabelMissing: lambda cause, *_: _lack(
         f"the label {cause.topology_key} for its pod affinity"
     ),
-    neighbours.NoPodToBeNear: lambda cause, *_: _in_domain(
+    neighbours.PodAffinityNotMet: lambda cause, *_: _in_domain(
         cause.topology_key, "no pod that its affinity requires"
     ),
-    neighbours.PodToBeApartFrom: _describe_avoided_pods,
+    neighbours.PodAntiAffinityConflict: _describe_avoided_pods,
     neighbours.RepelledByPod: lambda cause, *_: _in_domain(
         cause.topology_key, "a pod whose anti-affinity repels it"
     ),

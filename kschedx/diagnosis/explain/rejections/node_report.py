@@ -13,7 +13,7 @@ from kschedx.base.published import published
 from kschedx.base.record import Record, replace
 from kschedx.base.words import join_names
 from kschedx.diagnosis.explain.forecasts.if_pods_leave import Victim, victims_of
-from kschedx.diagnosis.explain.rejections.also_blocked import assumptions
+from kschedx.diagnosis.explain.rejections.also_blocked import describe_as_fixed
 from kschedx.diagnosis.explain.rejections.blockers import ReportedCause, causes_of
 from kschedx.diagnosis.explain.resources.room import NodeRoom, node_usage
 from kschedx.diagnosis.explain.topic import Topic, TopicParagraph
@@ -105,7 +105,7 @@ def node_report(
         fits=False,
         room=node_usage(pod, node, cluster),
         rules=(),
-        supposes=tuple(text for problem in assumed_fixed for text in assumptions(problem)),
+        supposes=tuple(text for problem in assumed_fixed for text in describe_as_fixed(problem)),
         error=hypothetical.error,
     )
     rules = hypothetical.rules

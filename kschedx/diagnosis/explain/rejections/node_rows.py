@@ -21,9 +21,9 @@ from kschedx.diagnosis.explain.rejections.funnel import (
     without_nodes,
 )
 from kschedx.diagnosis.explain.rejections.funnel_rows import (
+    describe_free_and_needed,
     describe_rejection,
     phrased_groups,
-    shortfall,
 )
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.selectors import IN
@@ -46,7 +46,7 @@ def node_rows(evidence: Evidence, covered: Collection[str] = ()) -> Iterator[Row
     `evidence.left` count as covered, provided that they have the same kind of cause.
     """
     funnel = evidence.funnel
-    usable_groups = evidence.left
+    usable_groups = evidence.remaining_groups
     if not usable_groups or usable_groups[0].stage.permanent:
         return
     if not covered and _have_one_cause(usable_groups):
@@ -65,8 +65,8 @@ def rejection_rows(nodes: Iterable[str], evidence: Evidence) -> Iterator[Row]:
     phrased.sort(key=lambda group_and_text: -len(group_and_text[0].nodes))
     shown = phrased if len(phrased) <= _MAX_ROWS else phrased[: _MAX_ROWS - 1]
     for group, problem in shown:
-        names = named_or_counted(group.nodes, evidence)
-        yield _row(f"{names} {problem}{shortfall(group, evidence)}")
+        names = name_or_count_nodes(group.nodes, evidence)
+        yield _row(f"{names} {problem}{describe_free_and_needed(group, evidence)}")
     if omitted := sum(len(group.nodes) for group, _ in phrased[len(shown) :]):
         yield _row(f"{omitted} more nodes reject it for other reasons")
 
@@ -94,7 +94,7 @@ def excluded_rows(evidence: Evidence) -> Iterator[Row]:
     return rejection_rows(nodes, evidence)
 
 
-def named_or_counted(nodes: Sequence[str], evidence: Evidence) -> str:
+def name_or_count_nodes(nodes: Sequence[str], evidence: Evidence) -> str:
     """Return "n1", "n1 and n2", "5 nodes", or "5 nodes of pool data" in a large cluster."""
     if pools := evidence.target_pools.describe_nodes(nodes):
         return f"{len(nodes)} nodes of {pools}"
@@ -114,7 +114,7 @@ def _unavailable_nodes(evidence: Evidence) -> Collection[str]:
     """
     funnel = evidence.funnel
     are_few = len(funnel.remaining_nodes) >= MIN_FULL_PER_UNAVAILABLE * len(funnel.unavailable)
-    if funnel.left[0].stage is FunnelStage.STATE or not are_few:
+    if funnel.remaining_groups[0].stage is FunnelStage.STATE or not are_few:
         return funnel.unavailable
     return [
         node for group in funnel.groups if group.stage is FunnelStage.STATE for node in group.nodes
@@ -129,7 +129,7 @@ def _have_one_cause(groups: Sequence[RejectionGroup]) -> bool:
 def _rows_on_room_out_of_reach(covered: Collection[str], evidence: Evidence) -> Iterator[Row]:
     """Yield at most one row such as "n3 has room, but has the taint gpu:NoSchedule"."""
     funnel = evidence.funnel
-    if funnel.left[-1].stage is FunnelStage.STATE or _is_tied_to_hosts(evidence):
+    if funnel.remaining_groups[-1].stage is FunnelStage.STATE or _is_tied_to_hosts(evidence):
         return  # nobody wonders about the room on other nodes then
     nodes_with_room: list[str] = []
     for alike in evidence.attempt.grouped.alike:
@@ -141,7 +141,7 @@ def _rows_on_room_out_of_reach(covered: Collection[str], evidence: Evidence) -> 
     if groups:
         # Prefer workers to the control plane, and then the largest group.
         best = min(groups, key=lambda group: (group.is_control_plane, -len(group.nodes)))
-        nodes = named_or_counted(best.nodes, evidence)
+        nodes = name_or_count_nodes(best.nodes, evidence)
         have = inflect(len(best.nodes), "has", "have")
         yield _row(f"{nodes} {have} room, but {describe_rejection(best, evidence)}")
 

@@ -18,7 +18,7 @@ from kschedx.base.words import join_names
 from kschedx.model.api.pod import Pod, PodCondition
 from kschedx.model.cluster.ownership import is_one_per_node
 from kschedx.model.ecosystem.scheduler_advice import PINNED_REASON, SELECTOR_REASON
-from kschedx.model.ecosystem.scheduler_reasons import REWORDED
+from kschedx.model.ecosystem.scheduler_reasons import REWORDED_REASONS
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes.cause import FilterResult
 from kschedx.replay.engine.causes.never_tried import SchedulerNotServed
@@ -50,7 +50,7 @@ class Agreement(Record):
     """
 
 
-class Replayed(Record):
+class ReplayedResult(Record):
     """The results of a scheduling attempt that kschedx has simulated.
 
     They are compared with the message that the real scheduler wrote to the pod's status. Equivalent
@@ -164,7 +164,7 @@ def _first_difference(recorded: str, replayed: str) -> str:
     return ""
 
 
-def compare(pod: Pod, replayed: Replayed) -> Agreement:
+def compare_with_recorded(pod: Pod, replayed: ReplayedResult) -> Agreement:
     """Compare the pod's PodScheduled condition with the simulated attempt."""
     condition = pod.condition("PodScheduled")
     if condition is None or condition.status != "False":
@@ -197,7 +197,7 @@ def _count_reasons(message: str, ignored: str = "") -> Counter[str] | None:
         if ignored and re.search(ignored, text):
             continue
         # A reason with several wordings is counted under the pattern that matches them all.
-        key = next((pattern for pattern in REWORDED if re.search(pattern, text)), text)
+        key = next((pattern for pattern in REWORDED_REASONS if re.search(pattern, text)), text)
         counts[key] += count
     return counts
 
@@ -226,7 +226,9 @@ def _reasons_in(condition: PodCondition) -> Iterator[str]:
         yield condition.message
 
 
-def _compare_condition(condition: PodCondition, replayed: Replayed) -> tuple[AgreementStatus, str]:
+def _compare_condition(
+    condition: PodCondition, replayed: ReplayedResult
+) -> tuple[AgreementStatus, str]:
     """Return the result of the comparison, and the text for `Agreement.difference`."""
     if not replayed.served:
         return AgreementStatus.NOT_COMPARABLE, "the message is from another scheduler"

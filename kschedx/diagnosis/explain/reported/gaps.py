@@ -3,7 +3,7 @@
 Pasted output of `kubectl describe pod` does not show the pod's affinity, for example. kschedx's
 simulation of the scheduler, the "replay", may then be wrong. It is trusted mainly if it gives the
 same reasons as the message that the real scheduler has recorded in the pod. Otherwise, `gap_in`
-returns a `Gap`, which tells the user what is missing.
+returns a `InputGap`, which tells the user what is missing.
 """
 
 import re
@@ -49,10 +49,10 @@ _REASONS_FROM_MISSING_FIELDS: Final = (
 )
 """Fields of a node, each with the reason that a replay gives just because the field is missing."""
 OTHER_NODES: Final = ("the other nodes",)
-"""The value of `Gap.lacking` if the input has another number of nodes than the scheduler saw."""
+"""The value of `InputGap.lacking` if the input's node count differs from the scheduler's."""
 
 
-class Gap(Record):
+class InputGap(Record):
     """The reason why the known fields give no answer about a pod."""
 
     lacking: tuple[str, ...]
@@ -86,7 +86,7 @@ def _describe_missing_input(lacks: tuple[str, ...], recorded: str) -> str:
     return f"the input lacks {join_few_names(to_mention)}"
 
 
-def lacking(pod: Pod, snapshot: Snapshot) -> tuple[str, ...]:
+def describe_missing_fields(pod: Pod, snapshot: Snapshot) -> tuple[str, ...]:
     """Return words for the main fields that a replay of the pod needs and the input lacks."""
     unknown_in_pod = snapshot.unknown_fields_of(pod)
     unknown_in_nodes = snapshot.unknown_fields_in(Node)
@@ -108,24 +108,24 @@ def lacking(pod: Pod, snapshot: Snapshot) -> tuple[str, ...]:
     return tuple(missing)
 
 
-def has_whole_nodes(snapshot: Snapshot) -> bool:
+def has_all_node_fields(snapshot: Snapshot) -> bool:
     """Return whether the input has all fields of its nodes that decide a replay."""
     return snapshot.unknown_fields_in(Node).isdisjoint(_FIELD_DESCRIPTIONS[Node])
 
 
-def gap_in(attempt: Attempt, snapshot: Snapshot) -> Gap | None:
+def gap_in(attempt: Attempt, snapshot: Snapshot) -> InputGap | None:
     """Return why a simulated attempt cannot be trusted for the real pod; None if it can.
 
     An unknown field may reject any node. So once nodes are evaluated, only the scheduler's recorded
     message can confirm the attempt.
     """
     pod = attempt.pod.pod
-    lacks = lacking(pod, snapshot)
+    lacks = describe_missing_fields(pod, snapshot)
     if not lacks:
         return None
     indispensable = {unknown.CONTAINERS, unknown.INIT_CONTAINERS, unknown.GROUP}
     if indispensable & snapshot.unknown_fields_of(pod):
-        return Gap.of(lacks)
+        return InputGap.of(lacks)
 
     condition = pod.condition("PodScheduled")
     recorded = condition.message if condition is not None else ""
@@ -137,7 +137,7 @@ def gap_in(attempt: Attempt, snapshot: Snapshot) -> Gap | None:
         # Neither do they if the pod is rejected before any node is checked.
         if attempt.prefilter and not any(volume.ephemeral for volume in pod.spec.volumes):
             return None
-        return Gap.of(lacks)
+        return InputGap.of(lacks)
 
     if gives_same_reasons(recorded, attempt.message):
         return _gap_despite_same_reasons(attempt, recorded, lacks, snapshot)
@@ -147,27 +147,27 @@ def gap_in(attempt: Attempt, snapshot: Snapshot) -> Gap | None:
             f"the input has {format_count(node_count, 'node')}, "
             f"and the message counts {parsed.node_count}"
         )
-        return Gap(OTHER_NODES, text)
-    if lacks[0] == AFFINITY and _matches_no_node(recorded) and has_whole_nodes(snapshot):
+        return InputGap(OTHER_NODES, text)
+    if lacks[0] == AFFINITY and _matches_no_node(recorded) and has_all_node_fields(snapshot):
         text = f"the input lacks {AFFINITY}, so it does not show which rule the nodes fail"
-        return Gap(lacks, text, matches_no_node=True)
-    return Gap(
+        return InputGap(lacks, text, matches_no_node=True)
+    return InputGap(
         lacks, f"{_describe_missing_input(lacks, recorded)}, and a replay gives other reasons"
     )
 
 
 def _gap_despite_same_reasons(
     attempt: Attempt, recorded: str, lacks: tuple[str, ...], snapshot: Snapshot
-) -> Gap | None:
+) -> InputGap | None:
     """Return a gap if the replay may agree with the recorded message only by chance."""
     unknown_in_nodes = snapshot.unknown_fields_in(Node)
     for path, reason in _REASONS_FROM_MISSING_FIELDS:
         if path in unknown_in_nodes and reason in recorded:
-            return Gap.of(lacks)
+            return InputGap.of(lacks)
     parsed = parse_fit_error(recorded)
     if _preempts_alike(attempt, parsed.tail if parsed else ""):
         return None
-    return Gap.of(("the priorities and rules of other pods",))
+    return InputGap.of(("the priorities and rules of other pods",))
 
 
 def _matches_no_node(recorded: str) -> bool:

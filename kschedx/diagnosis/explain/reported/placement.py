@@ -15,7 +15,7 @@ from kschedx.diagnosis.explain.topic import Topic, TopicParagraph
 from kschedx.model.api.pod import FAILED, Pod
 from kschedx.model.api.quantity import PODS
 from kschedx.model.cluster.attachments import AttachedElsewhere
-from kschedx.model.cluster.events import Reported
+from kschedx.model.cluster.events import ReportedMessage
 from kschedx.model.cluster.names import workload_name
 from kschedx.model.cluster.ownership import Owner, owner_of, pods_by_owner, template_owner
 from kschedx.model.cluster.pod_view import PodView
@@ -154,7 +154,7 @@ def is_rejected(pod: Pod) -> bool:
     if status.phase != FAILED or not pod.spec.node_name:
         return False
     has_known_reason = status.reason.startswith(OUT_OF) or status.reason in REJECTIONS
-    rejection_phrase = Reported.of(status.reason, status.message).phrase(Meaning.REJECTED)
+    rejection_phrase = ReportedMessage.of(status.reason, status.message).phrase(Meaning.REJECTED)
     return has_known_reason or bool(rejection_phrase)
 
 

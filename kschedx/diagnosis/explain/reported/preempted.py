@@ -17,7 +17,7 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.event import Event
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.clock import format_roughly, grace_period, seconds_between
-from kschedx.model.cluster.events import Reported, events_of
+from kschedx.model.cluster.events import ReportedMessage, events_of
 from kschedx.model.cluster.pod_workload import top_workload
 from kschedx.model.ecosystem.event_phrases import Meaning
 from kschedx.model.snapshot.events import PREEMPTED
@@ -31,12 +31,12 @@ class Preemptions(Record):
     """The events on the preempted pods of one workload. The cluster keeps them for an hour."""
 
     evidence: Evidence
-    events: tuple[Reported, ...]
+    events: tuple[ReportedMessage, ...]
 
     @classmethod
     def of(cls, evidence: Evidence) -> Preemptions | None:
         """Return the preemptions of the workload that the user asks about; None without any."""
-        events: list[Reported] = []
+        events: list[ReportedMessage] = []
         for pod in _pods_that_hold_events(evidence):
             events += events_of(evidence.snapshot, pod, PREEMPTED, with_earlier=True)
         return cls(evidence, tuple(events)) if events else None
@@ -71,7 +71,7 @@ class Preemptions(Record):
         return max(event.seen_at for event in self.events)
 
     @property
-    def with_classes(self) -> str:
+    def priority_class_phrase(self) -> str:
         """Words such as ", with PriorityClass high"; empty if the preemptors have none."""
         classes = sorted({pod.spec.priority_class_name for pod in self.preemptors} - {""})
         return f", with PriorityClass {join_few_names(classes)}" if classes else ""
@@ -92,11 +92,11 @@ class Preemptions(Record):
         if age := self.evidence.seconds_since(self.time):
             text += f" {format_roughly(age)} ago"
         if preemptors := self.preemptor_workloads:
-            text += f" by {preemptors}{self.with_classes}"
+            text += f" by {preemptors}{self.priority_class_phrase}"
         return Row(Label.REPORTED, text, source=self.events[0].source)
 
     @property
-    def are_of_predecessor(self) -> bool:
+    def include_predecessor(self) -> bool:
         """Whether the waiting pod replaces a preempted one, going by its creation time."""
         pod = self.evidence.pod
         if self.evidence.subject or pod.spec.node_name:

@@ -17,13 +17,13 @@ from kschedx.base.words import Paragraph, format_count, quoted
 from kschedx.diagnosis.explain.reported.agreement import parse_fit_error
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.events import Reported
+from kschedx.model.cluster.events import ReportedMessage
 from kschedx.model.cluster.ownership import workload_kind
 from kschedx.model.cluster.statements import Origin
 from kschedx.model.ecosystem.scheduler_advice import (
     CORDON_REASON,
     FIRST_REASONS,
-    NOT_MEANT,
+    NOT_MEANT_FOR_POD,
     PINNED_REASON,
     PRE_BIND_REASON,
     SELECTOR_REASON,
@@ -89,11 +89,11 @@ class RecordedMessage(Record):
         """
         is_cordon = re.search(CORDON_REASON, reason.text) is not None
         if is_cordon and self.only_control_plane_is_cordoned and reason.nodes < self.node_count:
-            return NOT_MEANT
+            return NOT_MEANT_FOR_POD
         return rank_of(reason.text, reason.nodes, self.node_count)
 
     @property
-    def by_weight(self) -> list[RecordedReason]:
+    def ranked_reasons(self) -> list[RecordedReason]:
         """The reasons, the most important first: volumes, and then by `rank`.
 
         Reasons that only say that the pod is pinned to another node are left out, unless there are
@@ -128,7 +128,7 @@ class RecordedMessage(Record):
     @property
     def summary(self) -> str:
         """The reason that matters most, and the number of further reasons."""
-        first, *others = self.by_weight
+        first, *others = self.ranked_reasons
         if self.is_pinned and first.nodes == 1 and not others:
             nodes = " for its own node"
         elif first.nodes:
@@ -142,7 +142,7 @@ class RecordedMessage(Record):
 
     def rows(self, limit: int, source: Origin | None) -> Iterator[Row]:
         """Yield a row for each reason in plain words. Only --details shows those beyond `limit`."""
-        for position, reason in enumerate(self.by_weight):
+        for position, reason in enumerate(self.ranked_reasons):
             make_row = partial(Row, source=source, is_detail=position >= limit)
             text = f'"{reason.text}"' if reason.message == reason.text else reason.message
             if reason.nodes:
@@ -196,7 +196,7 @@ def quoted_reason(pod: Pod) -> str:
     parsed = parse_fit_error(text)
     if parsed is not None and parsed.tail:
         text = text.rpartition(parsed.tail)[0]
-    quote = Reported("", (), text).quote
+    quote = ReportedMessage("", (), text).quote
     return f'"{quote}"' if quote else ""
 
 

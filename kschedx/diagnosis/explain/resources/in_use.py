@@ -17,7 +17,7 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import MEMORY
 from kschedx.model.cluster.use import (
-    MEASURED,
+    MEASURED_RESOURCES,
     have_metrics_failed,
     running_replicas,
     use_of,
@@ -29,12 +29,16 @@ _METRICS_FAILED: Final = (
 )
 
 
-def with_use(used_by: Iterable[Row], shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
+def measured_use_rows(
+    used_by: Iterable[Row], shortage: Shortage, evidence: Evidence
+) -> Iterator[Row]:
     """Yield the "In use" rows, and then the `used_by` rows on who requests the resource.
 
     If an "In use" row names an idle workload, only --details shows the `used_by` rows.
     """
-    lacking = [name for name in shortage.lacks(shortage.closest) if name in MEASURED]
+    lacking = [
+        name for name in shortage.lacking_on(shortage.closest_node) if name in MEASURED_RESOURCES
+    ]
     replicas = running_replicas(evidence.pod, evidence.snapshot)
     if have_metrics_failed(evidence.snapshot):
         # What others use cannot help a pod that is too large for an empty node.
@@ -61,7 +65,7 @@ def with_use(used_by: Iterable[Row], shortage: Shortage, evidence: Evidence) -> 
         )
     yield from idle_rows
     for resource in lacking:
-        if node_total := _row_on_whole_node(shortage.closest, resource, evidence):
+        if node_total := _row_on_whole_node(shortage.closest_node, resource, evidence):
             yield node_total.as_detail() if workload_rows or idle_rows else node_total
     yield from (row.as_detail() if idle_rows else row for row in used_by)
 
@@ -77,7 +81,7 @@ def _earlier_requests(
     old_requests = {}
     views = [evidence.cluster.view(pod) for pod in replicas]
     for resource in shortage.resources:
-        if resource not in MEASURED or not views:
+        if resource not in MEASURED_RESOURCES or not views:
             continue
         lowest = min(view.spec_requests.get(resource, 0) for view in views)
         if lowest < shortage.need(resource) or shortage.exceeds_all(resource):
@@ -114,10 +118,10 @@ def _rows_on_idle_workloads(
     If every node lacks several resources, yield a row for each resource in `lacking`, which are
     those that the closest node lacks. `with_own` lets the rows name the pod's own workload too.
     """
-    nodes = shortage.near_nodes or [shortage.closest]
+    nodes = shortage.near_nodes or [shortage.closest_node]
     resources = [shortage.resource] if shortage.near_nodes else lacking
     for resource in resources:
-        if resource not in MEASURED:
+        if resource not in MEASURED_RESOURCES:
             continue
         requests = idle_requests(resource, nodes, evidence)
         if not with_own:

@@ -54,7 +54,7 @@ class OversizedRequest(Record):
             requested = scheduler_amount(resource, container.resources.requests.get(resource, 0))
             limit = scheduler_amount(resource, container.resources.limits.get(resource, 0))
             least = round_up(resource, max(use.least_request, _SMALLEST_REQUEST[resource]))
-            needs_peak = (resource == MEMORY or limit == requested) and not use.bounded_by
+            needs_peak = (resource == MEMORY or limit == requested) and not use.bounding_vpa
             if least < requested:
                 oversized.append(cls(pod, container.name, requested, least, use, needs_peak))
         return max(oversized, key=lambda request: request.spare, default=None)
@@ -122,7 +122,7 @@ def _oversized_on_node(
     if own_request is not None:  # the waiting pod would need less too
         name = evidence.own_workload
         spare[name] = spare.get(name, 0) + requests.setdefault(name, own_request).spare
-    missing = evidence.shortage.short[resource][node].short_by()
+    missing = evidence.shortage.causes_by_resource[resource][node].short_by()
     if sum(spare.values()) < missing:
         return {}
     return {

@@ -15,7 +15,7 @@ from kschedx.base.published import published
 from kschedx.base.record import Record, replace
 from kschedx.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
 from kschedx.model.api.policy import LimitRange
-from kschedx.model.api.quantity import CPU, format_exact, scheduler_amount, show
+from kschedx.model.api.quantity import CPU, format_exact, scheduler_amount, show_amount
 from kschedx.model.api.vertical_autoscaler import VpaUpdates
 from kschedx.model.cluster.accounting import supported_at_pod_level
 from kschedx.model.cluster.mutations.addition import additions_of, without_additions
@@ -79,25 +79,25 @@ class ResourceRequest(Record):
     """
 
     @property
-    def plain(self) -> bool:
+    def is_single_container(self) -> bool:
         """Whether the request consists only of the request of one regular container."""
         return len(self.parts) <= 1 and all(p.kind is PartKind.CONTAINER for p in self.parts)
 
-    def sum(self) -> str:
+    def format_as_sum(self) -> str:
         """Format the request as a sum, such as "200m container app + 100m sidecar proxy"."""
         if len(self.parts) <= _MAX_PARTS_SHOWN:
             return " + ".join(map(self._show, self.parts))
         largest = sorted(self.parts, key=lambda part: -part.amount)
         shown = largest[: _MAX_PARTS_SHOWN - 1]
         others = largest[_MAX_PARTS_SHOWN - 1 :]
-        rest = show(self.resource, sum(part.amount for part in others))
+        rest = show_amount(self.resource, sum(part.amount for part in others))
         return " + ".join([*map(self._show, shown), f"{rest} in {len(others)} more"])
 
     def _show(self, part: RequestPart) -> str:
-        amount = show(self.resource, part.amount)
+        amount = show_amount(self.resource, part.amount)
         match part.kind:
             case PartKind.POD_LEVEL:
-                replaced = show(self.resource, self.containers)
+                replaced = show_amount(self.resource, self.containers)
                 return f"{amount} from spec.resources instead of the containers' {replaced}"
             case PartKind.OVERHEAD:
                 runtime = f" of RuntimeClass {part.name}" if part.name else ""
@@ -181,11 +181,11 @@ class Fragmentation(Record):
         total = self.free_in_total
         if self.resource == CPU and total >= _ROUND_TO_CORES_FROM_MILLI:
             total -= total % 1000
-        need = show(self.resource, self.need)
-        largest = show(self.resource, self.most_on_one_node)
+        need = show_amount(self.resource, self.need)
+        largest = show_amount(self.resource, self.most_on_one_node)
         return (
             f"needs {need} {self.resource}; the {self.node_count} nodes that only lack room have "
-            f"{show(self.resource, total)} free in total, but at most {largest} on one node "
+            f"{show_amount(self.resource, total)} free in total, but at most {largest} on one node "
             f"({self.node})"
         )
 
@@ -273,7 +273,7 @@ def request_origins(pod: Pod, resource: str, snapshot: Snapshot) -> list[Request
         is_added = in_template is None and template_containers
         if is_added and (is_template_current or container.name in INJECTOR_OF):
             origins.append(origin(Source.INJECTED_CONTAINER, container.name))
-        elif vpa_updates.has_set(pod, container.name, resource):
+        elif vpa_updates.has_set_request(pod, container.name, resource):
             origins.append(origin(Source.VPA, vpa_updates.autoscaler))
         elif not before and _is_defaulted(
             pod, container, resource, snapshot, is_template_current=is_template_current
@@ -286,7 +286,7 @@ def request_origins(pod: Pod, resource: str, snapshot: Snapshot) -> list[Request
     return origins
 
 
-def limit_as_request(pod: Pod, resource: str, snapshot: Snapshot) -> str:
+def container_with_only_a_limit(pod: Pod, resource: str, snapshot: Snapshot) -> str:
     """Return the name of the largest container that got its request from its limit; else "".
 
     The API server copies the limit if the template has no request.

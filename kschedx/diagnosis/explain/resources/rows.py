@@ -22,8 +22,8 @@ from kschedx.diagnosis.explain.resources.requests import (
     RequestPart,
     ResourceRequest,
     Source,
+    container_with_only_a_limit,
     earlier_request,
-    limit_as_request,
     request_origins,
     resource_request,
 )
@@ -32,7 +32,7 @@ from kschedx.diagnosis.explain.resources.shortage import Shortage
 from kschedx.diagnosis.rows.row import Label, Row, Usage
 from kschedx.model.api.metrics import PodMetrics
 from kschedx.model.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, PODS
-from kschedx.model.cluster.accounting import is_extended
+from kschedx.model.cluster.accounting import is_extended_resource
 from kschedx.model.cluster.ownership import is_one_per_node
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.units import Unit
@@ -77,9 +77,9 @@ def use_rows(evidence: Evidence, used_by: Iterable[Row] = ()) -> Iterable[Row]:
     shortage = evidence.shortage
     if shortage is None or shortage.resource == PODS:
         return used_by
-    from kschedx.diagnosis.explain.resources.in_use import with_use
+    from kschedx.diagnosis.explain.resources.in_use import measured_use_rows
 
-    return with_use(used_by, shortage, evidence)
+    return measured_use_rows(used_by, shortage, evidence)
 
 
 def needs_rows(resources: Sequence[str], evidence: Evidence) -> Iterator[Row]:
@@ -96,7 +96,7 @@ def needs_rows(resources: Sequence[str], evidence: Evidence) -> Iterator[Row]:
     ):
         yield from (needs_row(name, evidence) for name in resources)
     elif resources:
-        amounts = join_all([requested(name, evidence) for name in resources])
+        amounts = join_all([format_request(name, evidence) for name in resources])
         yield Row(Label.NEEDS, f"{amounts}{_per_pod_suffix(evidence)}")
     for name in resources:
         origins = request_origins(pod, name, snapshot)
@@ -104,21 +104,23 @@ def needs_rows(resources: Sequence[str], evidence: Evidence) -> Iterator[Row]:
         raised = [origin for origin in origins if origin.source is not Source.INJECTED_CONTAINER]
         if raised and not resource_request(evidence.attempt.pod, name).init_container:
             yield origin_row(max(raised, key=lambda origin: origin.added), evidence.unit(name))
-        if name in KUBELET_RESOURCES and (container := limit_as_request(pod, name, snapshot)):
+        if name in KUBELET_RESOURCES and (
+            container := container_with_only_a_limit(pod, name, snapshot)
+        ):
             text = f"container {container} sets only a {name} limit, which counts as its request"
             yield Row(Label.NEEDS, text)
 
 
 def needs_row(resource: str, evidence: Evidence) -> Row:
     """Return the pod's request for one resource, with its parts and its earlier value."""
-    amount = f"{requested(resource, evidence)}{_per_pod_suffix(evidence)}"
+    amount = f"{format_request(resource, evidence)}{_per_pod_suffix(evidence)}"
     return Row(
         Label.NEEDS,
         f"{amount}{_describe_parts(resource, evidence)}{_describe_increase(resource, evidence)}",
     )
 
 
-def requested(resource: str, evidence: Evidence) -> str:
+def format_request(resource: str, evidence: Evidence) -> str:
     """Format the pod's request for a resource, such as "9 cpu"."""
     need = evidence.attempt.pod.spec_requests.get(resource, 0)
     return evidence.unit(resource).amount(need, needed=True)
@@ -163,7 +165,7 @@ def _describe_parts(resource: str, evidence: Evidence) -> str:
     unit = evidence.unit(resource)
     origins = request_origins(evidence.pod, resource, evidence.snapshot)
     injected = [origin.name for origin in origins if origin.source is Source.INJECTED_CONTAINER]
-    if request.plain and not injected:
+    if request.is_single_container and not injected:
         return ""
     parts = sorted(request.parts, key=lambda part: -part.amount)
     named = [(_part_name(part, request, injected, evidence), part.amount) for part in parts]
@@ -204,7 +206,7 @@ def _sum_up_rest(amounts: Sequence[tuple[str, int]], noun: str) -> list[tuple[st
 
 def _closest_node_rows(shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
     """Yield all that is short on the closest node, and whether the nodes have enough in total."""
-    lacks = shortage.lacks(shortage.closest)
+    lacks = shortage.lacking_on(shortage.closest_node)
     amounts = []
     for name, cause in lacks.items():
         if name == PODS:
@@ -213,7 +215,10 @@ def _closest_node_rows(shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
             amounts.append(f"{'' if amounts else 'only '}{evidence.unit(name).amount(free)}")
         else:
             amounts.append(f"no {evidence.unit(name).noun}")
-    text = f"{join_all(amounts)} on the closest node, {shortage.closest}{_by_requests_note(lacks)}"
+    text = (
+        f"{join_all(amounts)} on the closest node, "
+        f"{shortage.closest_node}{_by_requests_note(lacks)}"
+    )
     yield Row(Label.FREE, text, is_replayed=True)
     if shortage.is_scattered:
         text = f"the {len(shortage.nodes)} nodes have enough in total, but no single one has"
@@ -234,7 +239,7 @@ def free_rows(shortage: Shortage, evidence: Evidence, where: str = "") -> Iterat
     in_use = []  # short on every node, but only because other pods have it
     too_large = []  # more than any node could ever give
     for resource in shortage.short_everywhere or shortage.resources:
-        nodes = list(shortage.short[resource])
+        nodes = list(shortage.causes_by_resource[resource])
         place = _describe_place(nodes, evidence, where if shortage.short_everywhere else "")
         if resource == PODS:
             yield _slots_row(shortage, place)
@@ -245,7 +250,7 @@ def free_rows(shortage: Shortage, evidence: Evidence, where: str = "") -> Iterat
         else:
             yield _free_row(shortage, [resource], evidence, place)
     yield from _size_rows(shortage, too_large, evidence)
-    devices = [evidence.unit(name).noun for name in in_use if is_extended(name)]
+    devices = [evidence.unit(name).noun for name in in_use if is_extended_resource(name)]
     some_nodes_lack_devices = any(g.stage is FunnelStage.HARDWARE for g in evidence.funnel.groups)
     if devices and len(in_use) > 1 and some_nodes_lack_devices:
         # A node that has lost its devices may have more of the other resources.
@@ -278,7 +283,7 @@ def _free_row(shortage: Shortage, resources: Sequence[str], evidence: Evidence, 
     phrases = [f"no {evidence.unit(name).noun}" for name, free in most_free.items() if not free]
     amounts = [evidence.unit(name).amount(free) for name, free in most_free.items() if free]
     if amounts:
-        at_most = "at most " if len(shortage.short[resources[0]]) > 1 else ""
+        at_most = "at most " if len(shortage.causes_by_resource[resources[0]]) > 1 else ""
         phrases.append(f"{at_most}{join_all(amounts)}")
     text = f"{', '.join(phrases)} {place}{_by_requests_note(resources)}"
     if shortage.resource in (CPU, MEMORY) and shortage.is_scattered:
@@ -298,7 +303,7 @@ def _slots_row(shortage: Shortage, place: str) -> Row:
     limit = format_count(max(sizes), "pod")
     if len(sizes) > 1:
         limit = f"{min(sizes)} to {limit}"
-    per_node = inflect(len(shortage.short[PODS]), "", " each")
+    per_node = inflect(len(shortage.causes_by_resource[PODS]), "", " each")
     return Row(Label.FREE, f"no pod slot {place} (maximum {limit}{per_node})", is_replayed=True)
 
 
@@ -309,10 +314,10 @@ def _size_rows(shortage: Shortage, resources: Sequence[str], evidence: Evidence)
     """
     where = f"on the largest node{evidence.node_scope_text}"
     if len(shortage.nodes) == 1:
-        where = f"on {shortage.closest}"
+        where = f"on {shortage.closest_node}"
     elif shortage.others:
         where = f"on the largest of {len(shortage.nodes)} nodes"
-    nodes = {name: evidence.cluster.nodes[shortage.roomiest(name)] for name in resources}
+    nodes = {name: evidence.cluster.nodes[shortage.roomiest_node(name)] for name in resources}
     sizes = {name: node.allocatable.get(name, 0) for name, node in nodes.items()}
     if amounts := [evidence.unit(name).amount(size) for name, size in sizes.items()]:
         yield Row(Label.FOUND, f"{join_all(amounts)} allocatable {where}", is_replayed=True)
@@ -346,7 +351,11 @@ def used_by_rows(shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
     """
     resource = shortage.resource
     unit = evidence.unit(resource)
-    nodes = list(shortage.short[resource]) if is_extended(resource) else [shortage.closest]
+    nodes = (
+        list(shortage.causes_by_resource[resource])
+        if is_extended_resource(resource)
+        else [shortage.closest_node]
+    )
     amount_by_holder = _requests_by_holder(nodes, resource, evidence)
     if not amount_by_holder:
         return
@@ -377,7 +386,7 @@ def _are_holders_worth_showing(
     amount_by_holder: Counter[str], shortage: Shortage, evidence: Evidence
 ) -> bool:
     """Return whether the holders on one node explain enough to be shown without --details."""
-    if len(shortage.nodes) == 1 or is_extended(shortage.resource):
+    if len(shortage.nodes) == 1 or is_extended_resource(shortage.resource):
         return True
     if len(shortage.nodes) > _FEW_NODES or evidence.gets_new_node or refusal_clause(evidence):
         return False

@@ -14,7 +14,7 @@ from kschedx.base.record import Record, cached_property
 from kschedx.diagnosis.explain.rejections.funnel import Funnel, FunnelStage, RejectionGroup
 from kschedx.diagnosis.explain.resources.room import daemon_requests
 from kschedx.model.api.quantity import PODS
-from kschedx.model.cluster.accounting import is_extended
+from kschedx.model.cluster.accounting import is_extended_resource
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes.room import InsufficientResource, TooManyPods, exceeds_node
@@ -39,7 +39,7 @@ class Shortage(Record, dict=True):
     @classmethod
     def of(cls, attempt: Attempt, funnel: Funnel, cluster: ClusterView) -> Self | None:
         """Return the shortage; None if the pod fits, or if no node that it may use lacks room."""
-        groups = () if attempt.winners else funnel.left
+        groups = () if attempt.winners else funnel.remaining_groups
         if groups and all(group.is_control_plane for group in groups):
             # Only the control plane passes the other checks, but the pod is not meant for it. So
             # look at the nodes that have none of a requested resource instead.
@@ -56,14 +56,14 @@ class Shortage(Record, dict=True):
         return shortage
 
     @cached_property
-    def short(self) -> Mapping[str, Mapping[str, InsufficientResource]]:
+    def causes_by_resource(self) -> Mapping[str, Mapping[str, InsufficientResource]]:
         """The amounts on those of `nodes` that lack each resource, by resource and node name."""
         without_slots: dict[str, InsufficientResource] = {}
         for group in self.traces.alike:
             for cause in group.example.causes:
                 if isinstance(cause, TooManyPods):
                     without_slots |= dict.fromkeys(group.causes, _as_resource(cause))
-        on_all_nodes = dict(self.traces.insufficient)
+        on_all_nodes = dict(self.traces.insufficient_by_resource)
         if without_slots:
             on_all_nodes[PODS] = without_slots
 
@@ -73,9 +73,9 @@ class Shortage(Record, dict=True):
                 by_resource[resource] = by_node
         return by_resource
 
-    def lacks(self, node: str) -> dict[str, InsufficientResource]:
+    def lacking_on(self, node: str) -> dict[str, InsufficientResource]:
         """Return the resources that a node lacks, by name; empty if it is not among `nodes`."""
-        if not any(node in by_node for by_node in self.short.values()):
+        if not any(node in by_node for by_node in self.causes_by_resource.values()):
             return {}
         causes = (_as_resource(c) for c in self.traces.causes[node] if isinstance(c, _LACK_OF_ROOM))
         return {cause.resource: cause for cause in causes}
@@ -83,12 +83,16 @@ class Shortage(Record, dict=True):
     @property
     def resources(self) -> tuple[str, ...]:
         """The resources that any of the nodes lacks."""
-        return tuple(self.short)
+        return tuple(self.causes_by_resource)
 
     @cached_property
     def short_everywhere(self) -> tuple[str, ...]:
         """The resources that are short on every node, the scarcest first."""
-        names = [name for name, by_node in self.short.items() if len(by_node) == len(self.nodes)]
+        names = [
+            name
+            for name, by_node in self.causes_by_resource.items()
+            if len(by_node) == len(self.nodes)
+        ]
         if len(names) > 1:  # the sort key looks at every node, so a single name skips it
             names.sort(key=self._scarcity, reverse=True)
         return tuple(names)
@@ -99,7 +103,7 @@ class Shortage(Record, dict=True):
         if self.short_everywhere:
             return self.short_everywhere[0]
         best_node = min(self.nodes, key=self._total_missing_fraction)
-        return max(self.lacks(best_node).values(), key=_missing_fraction).resource
+        return max(self.lacking_on(best_node).values(), key=_missing_fraction).resource
 
     @cached_property
     def is_mixed(self) -> bool:
@@ -109,12 +113,12 @@ class Shortage(Record, dict=True):
         """
         if not self.short_everywhere:
             return True
-        if self.resource == PODS or is_extended(self.resource):
+        if self.resource == PODS or is_extended_resource(self.resource):
             return False  # these decide, whatever else is short
-        return len(self.lacks(self._node_with_most_free)) > len(self.short_everywhere)
+        return len(self.lacking_on(self._node_with_most_free)) > len(self.short_everywhere)
 
     @cached_property
-    def closest(self) -> str:
+    def closest_node(self) -> str:
         """The name of the node that comes closest to fitting the pod."""
         return (
             min(self._large_enough_nodes, key=self._total_missing_fraction)
@@ -125,20 +129,22 @@ class Shortage(Record, dict=True):
     @cached_property
     def near_nodes(self) -> list[str]:
         """The nodes that lack only the scarcest resource, those that lack the least first."""
-        causes = self.short[self.resource]
+        causes = self.causes_by_resource[self.resource]
         nodes = sorted(causes, key=lambda node: (causes[node].short_by(), node))
-        return list(islice((node for node in nodes if len(self.lacks(node)) == 1), MAX_NEAR_NODES))
+        return list(
+            islice((node for node in nodes if len(self.lacking_on(node)) == 1), MAX_NEAR_NODES)
+        )
 
     @property
     def _large_enough_nodes(self) -> list[str]:
         """The nodes that lack the scarcest resource, without the too small ones unless all are."""
-        nodes = list(self.short[self.resource])
+        nodes = list(self.causes_by_resource[self.resource])
         return [node for node in nodes if node not in self._nodes_smaller_than_pod] or nodes
 
     @cached_property
     def _node_with_most_free(self) -> str:
         """The node that lacks the least of the scarcest resource."""
-        causes = self.short[self.resource]
+        causes = self.causes_by_resource[self.resource]
         return min(self._large_enough_nodes, key=lambda node: causes[node].short_by())
 
     @property
@@ -151,7 +157,7 @@ class Shortage(Record, dict=True):
     @cached_property
     def too_small(self) -> bool:
         """Whether every node would lack room even if it ran only its DaemonSets' pods."""
-        causes_by_resource = self.short.values()
+        causes_by_resource = self.causes_by_resource.values()
         smaller_nodes = self._nodes_smaller_than_pod
         for node in self.nodes:
             if node in smaller_nodes:
@@ -163,24 +169,32 @@ class Shortage(Record, dict=True):
 
     def exceeds_all(self, resource: str) -> bool:
         """Return whether no node could ever give the pod enough of this resource."""
-        causes = self.short.get(resource, {})
+        causes = self.causes_by_resource.get(resource, {})
         return len(causes) == len(self.nodes) and all(starmap(self._never_fits, causes.items()))
 
     def need(self, resource: str) -> int:
         """Return the amount that the pod requests of one of the `resources`."""
-        return next(iter(self.short[resource].values())).requested
+        return next(iter(self.causes_by_resource[resource].values())).requested
 
     def most_free(self, resource: str) -> int:
         """Return the largest free amount on a node that lacks the resource."""
-        return max(0, *[cause.allocatable - cause.used for cause in self.short[resource].values()])
+        return max(
+            0,
+            *[
+                cause.allocatable - cause.used
+                for cause in self.causes_by_resource[resource].values()
+            ],
+        )
 
     def total_free(self, resource: str) -> int:
         """Return the sum of the free amounts on the nodes that lack the resource."""
-        return sum([max(0, c.allocatable - c.used) for c in self.short[resource].values()])
+        return sum(
+            [max(0, c.allocatable - c.used) for c in self.causes_by_resource[resource].values()]
+        )
 
     def sizes(self, resource: str) -> set[int]:
         """Return the allocatable amounts of the nodes that lack the resource."""
-        return {cause.allocatable for cause in self.short[resource].values()}
+        return {cause.allocatable for cause in self.causes_by_resource[resource].values()}
 
     def allocatable(self, resource: str) -> int:
         """Return the allocatable amount of the largest node that lacks the resource."""
@@ -193,9 +207,9 @@ class Shortage(Record, dict=True):
 
     def most_usable(self, resource: str) -> int:
         """Return the most of a resource that one pod could get on any of the nodes."""
-        return self.usable(self.roomiest(resource), resource)
+        return self.usable(self.roomiest_node(resource), resource)
 
-    def roomiest(self, resource: str) -> str:
+    def roomiest_node(self, resource: str) -> str:
         """Return the node on which one pod could get the most of the resource."""
         size = self.allocatable(resource)
         if self.need(resource) > size:  # saves adding up the DaemonSets of all nodes
@@ -215,7 +229,7 @@ class Shortage(Record, dict=True):
 
     def _total_missing_fraction(self, node: str) -> float:
         """Return how much a node lacks, as the sum of the missing fractions of its resources."""
-        return sum(map(_missing_fraction, self.lacks(node).values()))
+        return sum(map(_missing_fraction, self.lacking_on(node).values()))
 
     def _never_fits(self, node: str, cause: InsufficientResource) -> bool:
         """Return whether the node would lack the resource even with only its DaemonSets' pods."""
@@ -226,8 +240,13 @@ class Shortage(Record, dict=True):
     def _scarcity(self, resource: str) -> tuple[bool, bool, bool, float]:
         """Return a sort key that is higher for a resource that is harder to get."""
         no_node_has_any = not self.allocatable(resource)
-        least_missing = min(map(_missing_fraction, self.short[resource].values()))
-        return no_node_has_any, self.exceeds_all(resource), is_extended(resource), least_missing
+        least_missing = min(map(_missing_fraction, self.causes_by_resource[resource].values()))
+        return (
+            no_node_has_any,
+            self.exceeds_all(resource),
+            is_extended_resource(resource),
+            least_missing,
+        )
 
 
 def _nodes_of(groups: Iterable[RejectionGroup]) -> tuple[str, ...]:

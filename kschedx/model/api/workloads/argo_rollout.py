@@ -87,12 +87,12 @@ class CanaryStep(Struct, frozen=True):
     plugin: Present | None = None
 
     @property
-    def scales(self) -> bool:
+    def changes_scale(self) -> bool:
         """Whether the step can change the number of canary pods."""
         return self.set_weight is not None or self.set_canary_scale is not None
 
     @property
-    def tests(self) -> bool:
+    def waits_for_result(self) -> bool:
         """Whether the step waits for a result that kschedx cannot know, such as an analysis."""
         return (self.analysis, self.experiment, self.plugin) != (None, None, None)
 
@@ -149,7 +149,7 @@ class CanaryStrategy(UpdateSettings, frozen=True):
     stable_metadata: ObjectMeta | None = None
 
     @property
-    def routed(self) -> bool:
+    def has_traffic_routing(self) -> bool:
         """Whether a router splits the traffic, so that the pod counts do not have to."""
         return self.traffic_routing is not None
 
@@ -272,7 +272,7 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
     @property
     def is_basic_canary(self) -> bool:
         """Whether this is a canary without traffic routing. Only then does maxSurge apply."""
-        return self.spec.strategy.blue_green is None and not self.canary.routed
+        return self.spec.strategy.blue_green is None and not self.canary.has_traffic_routing
 
     @property
     def template(self) -> PodTemplate:
@@ -332,7 +332,7 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
     def strategy_summary(self) -> str:
         if self.spec.strategy.blue_green is not None:
             return "blue-green"
-        if self.canary.routed:
+        if self.canary.has_traffic_routing:
             return "canary with traffic routing"
         return f"canary, surge {self.limits.max_surge}, unavailable {self.limits.max_unavailable}"
 
@@ -381,7 +381,7 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
             return "as blue-green switches only when all new pods run"
         if self._current_step:
             return f"as {self._current_step} requires"
-        if self.canary.routed:
+        if self.canary.has_traffic_routing:
             return "as traffic moves only to running pods"
         return ""
 
@@ -412,7 +412,7 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
 
     def _canary_problems(self) -> Iterator[str]:
         canary = self.canary
-        if not canary.routed:
+        if not canary.has_traffic_routing:
             if canary.dynamic_stable_scale:
                 yield "dynamicStableScale without trafficRouting"
             if canary.scale_down_delay_seconds is not None:
@@ -440,7 +440,7 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
         anti_affinity = self.settings.anti_affinity
         if anti_affinity is not None and anti_affinity.required is not None:
             yield from self._anti_affinity_changes()
-        if self.canary.routed:
+        if self.canary.has_traffic_routing:
             yield from self._dynamic_scaling_changes()
 
     def _anti_affinity_changes(self) -> Iterator[StrategyChange]:

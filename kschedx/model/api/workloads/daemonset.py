@@ -61,7 +61,7 @@ class DaemonSet(Rollable, frozen=True, kw_only=True):
     has_anonymous_pods: ClassVar[bool] = True
 
     @property
-    def ready_in_status(self) -> int:
+    def reported_ready_pods(self) -> int:
         return self.status.number_ready
 
     @property

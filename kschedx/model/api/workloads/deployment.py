@@ -65,7 +65,7 @@ class Deployment(Scalable, Rollable, frozen=True, kw_only=True):
     revision_label: ClassVar[str] = TEMPLATE_HASH_LABEL
 
     @property
-    def ready_in_status(self) -> int:
+    def reported_ready_pods(self) -> int:
         return self.status.ready_replicas
 
     @property
@@ -98,11 +98,11 @@ class Deployment(Scalable, Rollable, frozen=True, kw_only=True):
         return None if self.recreates else self.limits
 
     @property
-    def why_none_unavailable(self) -> str:
+    def why_no_pod_may_be_unavailable(self) -> str:
         """A clause on why no pod may be unavailable, for a Deployment in which that is so."""
         rolling = self.spec.strategy.rolling_update or RollingUpdateDeployment()
         if rolling.max_unavailable in (0, "0%"):
-            return super().why_none_unavailable
+            return super().why_no_pod_may_be_unavailable
         pods = format_count(self.replicas, "pod")
         return f"maxUnavailable {rolling.max_unavailable or '25%'} of {pods} rounds down to 0"
 

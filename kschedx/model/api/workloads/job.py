@@ -15,7 +15,7 @@ from kschedx.model.api.numbers import Int32
 from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.workloads.workload import PodOwner, RunCounts, Workload, WorkloadCondition
 
-NEXT_RUN: Final = "-next-run"
+NEXT_RUN_SUFFIX: Final = "-next-run"
 """The suffix of the name of the made-up Job that stands for a CronJob's next run."""
 
 
@@ -158,5 +158,5 @@ class CronJob(PodOwner, frozen=True, kw_only=True):
 
     def next_run(self) -> Job:
         """Return a Job that stands for the next run. No cluster has a Job of that name."""
-        metadata = replace(self.metadata, name=self.name + NEXT_RUN)
+        metadata = replace(self.metadata, name=self.name + NEXT_RUN_SUFFIX)
         return Job(metadata=metadata, spec=self.spec.job_template.spec)

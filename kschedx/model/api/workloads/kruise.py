@@ -24,7 +24,7 @@ IN_PLACE_ONLY: Final = "InPlaceOnly"
 IN_PLACE: Final = (IN_PLACE_IF_POSSIBLE, IN_PLACE_ONLY)
 IN_PLACE_FIELDS: Final = frozenset({"annotations", "image", "labels"})
 """The fields of a pod template that can change in place."""
-UNSEEN_CHANGE: Final = "kschedx.io/unseen-change"
+UNSEEN_CHANGE_ANNOTATION: Final = "kschedx.io/unseen-change"
 """The annotation with which kschedx marks a template change that cannot be made in place.
 
 It is needed because the changed field may be one that kschedx does not keep, such as `env`.
@@ -38,12 +38,14 @@ def with_images_of(spec: PodSpec, other: PodSpec) -> PodSpec:
     return replace(spec, containers=containers)
 
 
-def fits_in_place(old: PodTemplate, new: PodTemplate) -> bool:
+def can_update_in_place(old: PodTemplate, new: PodTemplate) -> bool:
     """Return whether a pod can be updated in place from the template `old` to `new`.
 
     The templates may differ only in labels, annotations and the images of `containers`.
     """
-    if old.metadata.annotations.get(UNSEEN_CHANGE) != new.metadata.annotations.get(UNSEEN_CHANGE):
+    if old.metadata.annotations.get(UNSEEN_CHANGE_ANNOTATION) != new.metadata.annotations.get(
+        UNSEEN_CHANGE_ANNOTATION
+    ):
         return False
     return with_images_of(old.spec, new.spec) == new.spec
 
@@ -52,7 +54,7 @@ def validate_in_place_only(
     old: PodTemplate, new: PodTemplate, changed: Collection[str]
 ) -> Iterator[InvalidField]:
     """Yield an error if the policy InPlaceOnly forbids a template with these `changed` fields."""
-    if not (fits_in_place(old, new) and IN_PLACE_FIELDS.issuperset(changed)):
+    if not (can_update_in_place(old, new) and IN_PLACE_FIELDS.issuperset(changed)):
         remedy = RefusalAdvice("Use InPlaceIfPossible", harm="OpenKruise then recreates the pods")
         yield InvalidField("spec.template.spec", "may change only in images (InPlaceOnly)", remedy)
 
@@ -63,7 +65,7 @@ REPLACES_EARLY_LABEL: Final = "apps.kruise.io/cloneset-scaling-exclude-preparing
 """The label of a CloneSet that replaces a pod while the pod still waits for its preDelete hook."""
 PREPARING_DELETE: Final = "PreparingDelete"
 PREPARING_UPDATE: Final = "PreparingUpdate"
-HOOKS: Final = {
+HOOK_BY_STATE: Final = {
     "PreparingNormal": "preNormal",
     PREPARING_UPDATE: "inPlaceUpdate",
     "Updated": "inPlaceUpdate",

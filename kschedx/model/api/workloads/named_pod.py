@@ -12,7 +12,7 @@ from kschedx.model.api.meta import OwnerReference, StringMap, Struct
 from kschedx.model.api.pod import Container, PodSpec, PodTemplate
 
 
-def copies_of_resources(spec: PodSpec, container: Container) -> tuple[str, ...]:
+def init_containers_with_same_resources(spec: PodSpec, container: Container) -> tuple[str, ...]:
     """Return the names of the init containers that have the same resources as `container`.
 
     Sidecars do not count. The result is empty if `container` has no requests and no limits.
@@ -38,7 +38,7 @@ def with_copied_resources(old: PodSpec, new: PodSpec) -> PodSpec:
         if old_container.name not in new_resources:
             continue
         resources = new_resources[old_container.name]
-        followers = copies_of_resources(new, old_container)
+        followers = init_containers_with_same_resources(new, old_container)
         init_containers = tuple(
             replace(c, resources=resources) if c.name in followers else c
             for c in new.init_containers

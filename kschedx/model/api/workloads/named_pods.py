@@ -11,7 +11,7 @@ from collections.abc import Callable, Collection
 from typing import ClassVar, Self
 
 from kschedx.base.record import replace
-from kschedx.model.api.change import carry_over
+from kschedx.model.api.change import three_way_merge
 from kschedx.model.api.meta import LabelSelector, OwnerReference, kind_name
 from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.workloads.named_pod import NamedPod
@@ -58,7 +58,7 @@ class NamedPods(Rollable, frozen=True, kw_only=True):
         """
         before = self.template
         return self.with_each_template(
-            lambda pod_template: carry_over(before, template, pod_template)
+            lambda pod_template: three_way_merge(before, template, pod_template)
         )
 
     def with_each_template(self, change: Callable[[PodTemplate], PodTemplate]) -> Self:
@@ -68,20 +68,20 @@ class NamedPods(Rollable, frozen=True, kw_only=True):
     def with_templates_of(self, other: Self) -> Self:
         return replace(self, pods=other.pods)
 
-    def as_before(self, stored: Self) -> Self:
+    def comparable_stored_version(self, stored: Self) -> Self:
         """Return `stored`, the version from before a change, with the same pods selected."""
         selected = {pod.name for pod in self.pods if pod.selected}
         all_are_selected = len(selected) == len(self.pods)
         selects_only_new_pods = selected.isdisjoint(pod.name for pod in stored.pods)
         if all_are_selected or selects_only_new_pods:
             return stored
-        return stored.selecting(selected)
+        return stored.with_selected_pods(selected)
 
-    def selecting(self, names: Collection[str]) -> Self:
+    def with_selected_pods(self, names: Collection[str]) -> Self:
         """Return a copy in which changes apply only to the named pods. At least one must exist."""
         return replace(self, pods=tuple(replace(p, selected=p.name in names) for p in self.pods))
 
-    def with_set_size(self, stateful_set: str, replicas: int) -> Self:
+    def with_stateful_set_size(self, stateful_set: str, replicas: int) -> Self:
         """Return a copy in which one of the operator's StatefulSets has `replicas` pods.
 
         The StatefulSet must have a pod already, of which the added pods are copies. `replicas` must

@@ -61,7 +61,7 @@ class Rollable(Templated, frozen=True, kw_only=True):
         return current, update
 
     @property
-    def ready_in_status(self) -> int:
+    def reported_ready_pods(self) -> int:
         """The number of Ready pods in the status; 0 if kschedx does not read it for the kind."""
         return 0
 

@@ -80,7 +80,7 @@ class StatefulSet(Scalable, Rollable, frozen=True, kw_only=True):
     recreates_deleted_pods: ClassVar[bool] = True
 
     @property
-    def ready_in_status(self) -> int:
+    def reported_ready_pods(self) -> int:
         return self.status.ready_replicas
 
     @property

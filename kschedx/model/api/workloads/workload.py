@@ -21,7 +21,7 @@ from kschedx.model.api.meta import Condition, LabelSelector, Object, OwnerRefere
 from kschedx.model.api.numbers import Int64
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.release import Release
-from kschedx.model.api.selectors import SelectorError, parse
+from kschedx.model.api.selectors import SelectorError, parse_label_selector
 from kschedx.model.api.storage import PersistentVolumeClaimTemplate
 from kschedx.model.api.validation import InvalidField
 from kschedx.model.api.workloads.kruise import IN_PLACE_ONLY, validate_in_place_only
@@ -37,9 +37,9 @@ ROLLOUT_HASH_LABEL: Final = "rollouts-pod-template-hash"
 """The label that names the ReplicaSet of an Argo Rollout's pod."""
 RESTART_ANNOTATION: Final = "kschedx.io/touched"
 """The pod template annotation that is set to start a rollout. It has no effect on scheduling."""
-INVALID_POD: Final = "kschedx.io/invalid-pod"
+INVALID_POD_ANNOTATION: Final = "kschedx.io/invalid-pod"
 """Annotation of a pod template that says why the API server refuses its pods."""
-CHANGED_FIELDS: Final = "kschedx.io/changed-fields"
+CHANGED_FIELDS_ANNOTATION: Final = "kschedx.io/changed-fields"
 """Annotation that lists the changed fields of a pod template.
 
 kschedx drops fields that scheduling ignores, such as `env`. If only those change, this annotation
@@ -176,7 +176,7 @@ class Workload(PodOwner, frozen=True, kw_only=True):
         """Return a copy with the pod templates of another version, as a rollback leaves it."""
         return self.with_template(other.template)
 
-    def as_before(self, stored: Self) -> Self:
+    def comparable_stored_version(self, stored: Self) -> Self:
         """Return `stored`, the version from before a change, ready to be compared with this one.
 
         A kind in which a change applies to only some pods selects the same pods in `stored`.
@@ -352,7 +352,7 @@ class Workload(PodOwner, frozen=True, kw_only=True):
         return None
 
     @property
-    def why_none_unavailable(self) -> str:
+    def why_no_pod_may_be_unavailable(self) -> str:
         """A clause that says which setting allows no unavailable pod in a rolling update."""
         return "maxUnavailable is 0"
 
@@ -457,7 +457,9 @@ class Templated(Workload, frozen=True, kw_only=True):
     def _selects_template(self) -> bool:
         """Return whether the selector matches the template's labels, or is missing or invalid."""
         try:
-            return not self.selector or parse(self.selector).matches(self.template.metadata.labels)
+            return not self.selector or parse_label_selector(self.selector).matches(
+                self.template.metadata.labels
+            )
         except SelectorError:
             return True
 

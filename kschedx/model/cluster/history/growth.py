@@ -21,7 +21,7 @@ from kschedx.model.cluster.clock import seconds_between
 from kschedx.model.cluster.history.scaling_events import (
     SAME_STEP_SECONDS,
     ScalingStep,
-    unbroken_series,
+    steps_to_current_replicas,
 )
 from kschedx.model.cluster.ownership import is_part_of_workload, pods_of
 from kschedx.model.cluster.references import ObjectIdentity
@@ -33,7 +33,7 @@ from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.managed_fields import writes_in
 from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation
 
-GROWTH: Final = "kschedx.io/growth"
+GROWTH_ANNOTATION: Final = "kschedx.io/growth"
 """The annotation in which a saved snapshot keeps a workload's `ReplicaGrowth`."""
 _DESIRED_REPLICAS: Final = "deployment.kubernetes.io/desired-replicas"
 """The annotation in which a ReplicaSet keeps the replicas of its Deployment."""
@@ -65,7 +65,7 @@ class ScalingHistory(Record, dict=True):
         """Return the workload's last growth after the timestamp `since`; None if none is shown."""
         if not self._may_have_grown:
             return None
-        growth = self._growth_from_events(since) or self.without_events
+        growth = self._growth_from_events(since) or self.growth_without_events
         if growth is None or growth.at <= since:
             return None
         # Pods that already existed at `since` were not gained, whatever the other traces say.
@@ -89,7 +89,7 @@ class ScalingHistory(Record, dict=True):
     @cached_property
     def _scaling_steps(self) -> list[ScalingStep]:
         """The scaling events that have led to the present replicas, the newest first."""
-        return list(unbroken_series(self.workload, self.snapshot))
+        return list(steps_to_current_replicas(self.workload, self.snapshot))
 
     @cached_property
     def _creation_times(self) -> list[str]:
@@ -109,13 +109,13 @@ class ScalingHistory(Record, dict=True):
         return ReplicaGrowth(min(step.before for step in steps), steps[0].at)
 
     @cached_property
-    def without_events(self) -> ReplicaGrowth | None:
+    def growth_without_events(self) -> ReplicaGrowth | None:
         """The growth on which the ages of the pods and a second trace agree; else None."""
         if not self._may_have_grown:
             return None
         if not self.snapshot.has_all_fields(self.workload):
             # A saved snapshot lacks the traces, and has the result in an annotation.
-            return decode_annotation(self.workload, GROWTH, ReplicaGrowth)
+            return decode_annotation(self.workload, GROWTH_ANNOTATION, ReplicaGrowth)
         recorded = self._recorded_replicas
         creation_times = self._creation_times
         if not all(creation_times):

@@ -15,17 +15,17 @@ from kschedx.model.api.meta import Object, Struct
 from kschedx.model.api.policy import LimitRange, ResourceQuota
 from kschedx.model.api.quantity import Quantity, is_quantity, to_nano
 from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
-from kschedx.model.snapshot.admission.pod_security import ENFORCE
+from kschedx.model.snapshot.admission.pod_security import ENFORCE_LABEL
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.managed_fields import ManagerWrite, writes_in
 from kschedx.model.snapshot.snapshot import Original, Snapshot, decode_annotation
 
-LAST_CHANGE: Final = "kschedx.io/last-change"
+LAST_CHANGE_ANNOTATION: Final = "kschedx.io/last-change"
 """The annotation in which a saved snapshot keeps an object's `LastChange`."""
 _LIMITING_FIELDS: Final[Mapping[type[Object], str]] = {
     ResourceQuota: "spec.hard",
     LimitRange: "spec.limits",
-    Namespace: f"metadata.labels.{ENFORCE}",
+    Namespace: f"metadata.labels.{ENFORCE_LABEL}",
 }
 """For each kind, the prefix of the paths of its limiting fields, which admission reads."""
 LIMITING_KINDS: Final = tuple(_LIMITING_FIELDS)
@@ -50,7 +50,7 @@ def last_change_of(item: Object, snapshot: Snapshot) -> LastChange:
     original = snapshot.original_as_read(item)
     if original is None:
         # A saved snapshot has no managedFields, and keeps the result in an annotation.
-        return decode_annotation(item, LAST_CHANGE, LastChange) or LastChange()
+        return decode_annotation(item, LAST_CHANGE_ANNOTATION, LastChange) or LastChange()
     prefix = _LIMITING_FIELDS[type(item)]
     created = item.metadata.creation_timestamp or ""
     changes = (write for write in _writes_of_fields(original, prefix) if write.time > created)

@@ -10,15 +10,15 @@ from kschedx.base.record import replace
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.meta import Object, Struct
 from kschedx.model.api.node import Node
-from kschedx.model.cluster.history.growth import GROWTH, ScalingHistory
+from kschedx.model.cluster.history.growth import GROWTH_ANNOTATION, ScalingHistory
 from kschedx.model.cluster.history.limits import (
-    LAST_CHANGE,
+    LAST_CHANGE_ANNOTATION,
     LIMITING_KINDS,
     LastChange,
     last_change_of,
 )
-from kschedx.model.cluster.history.scaling_events import SCALING_STEPS, scaling_steps
-from kschedx.model.cluster.scaler_measures import SCALER_STATUS, status_of
+from kschedx.model.cluster.history.scaling_events import SCALING_STEPS_ANNOTATION, scaling_steps
+from kschedx.model.cluster.scaler_measures import SCALER_STATUS, scaler_status_of
 from kschedx.model.snapshot.kinds import WORKLOADS
 from kschedx.model.snapshot.managed_fields import LATER_WRITES, later_writes_of
 from kschedx.model.snapshot.snapshot import Snapshot, key_of, with_annotation
@@ -44,15 +44,15 @@ def _history_annotations(
 ) -> Iterator[tuple[Object, str, Struct | tuple[Struct, ...]]]:
     """Yield (object, annotation key, value) for every fact about the past that is to be saved."""
     for workload in (item for kind in WORKLOADS for item in snapshot.all(kind).values()):
-        if growth := ScalingHistory(workload, snapshot).without_events:
-            yield workload, GROWTH, growth
+        if growth := ScalingHistory(workload, snapshot).growth_without_events:
+            yield workload, GROWTH_ANNOTATION, growth
         if steps := tuple(scaling_steps(workload, snapshot)):
-            yield workload, SCALING_STEPS, steps
+            yield workload, SCALING_STEPS_ANNOTATION, steps
     for item in (item for kind in LIMITING_KINDS for item in snapshot.all(kind).values()):
         if (change := last_change_of(item, snapshot)) != LastChange():
-            yield item, LAST_CHANGE, change
+            yield item, LAST_CHANGE_ANNOTATION, change
     for scaler in snapshot.all(HorizontalPodAutoscaler).values():
-        status = status_of(scaler, snapshot)
+        status = scaler_status_of(scaler, snapshot)
         if status.measures or status.scaled_at:
             yield scaler, SCALER_STATUS, status
     for node in snapshot.all(Node).values():

@@ -16,7 +16,7 @@ from kschedx.model.cluster.revisions import revisions_of
 from kschedx.model.snapshot.events import SCALING
 from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation
 
-SCALING_STEPS: Final = "kschedx.io/scaling-steps"
+SCALING_STEPS_ANNOTATION: Final = "kschedx.io/scaling-steps"
 """The annotation in which a saved snapshot keeps the steps, as it drops the text of the events."""
 SAME_STEP_SECONDS: Final = 10
 """Within this time, a controller makes the writes of one step, and creates its pods."""
@@ -39,7 +39,7 @@ class ScalingStep(Struct, frozen=True):
 
 def scaling_steps(workload: Workload, snapshot: Snapshot) -> Iterator[ScalingStep]:
     """Yield all known scaling steps of a workload, the newest first."""
-    if stored := decode_annotation(workload, SCALING_STEPS, tuple[ScalingStep, ...]):
+    if stored := decode_annotation(workload, SCALING_STEPS_ANNOTATION, tuple[ScalingStep, ...]):
         yield from stored
         return
     for event in events_of(snapshot, workload, SCALING):
@@ -49,7 +49,7 @@ def scaling_steps(workload: Workload, snapshot: Snapshot) -> Iterator[ScalingSte
             yield ScalingStep(event.seen_at, name, int(match["before"]), int(match["after"]))
 
 
-def unbroken_series(workload: Workload, snapshot: Snapshot) -> Iterator[ScalingStep]:
+def steps_to_current_replicas(workload: Workload, snapshot: Snapshot) -> Iterator[ScalingStep]:
     """Yield the steps that have led to the workload's present replicas, the newest first.
 
     The steps of rollouts are left out. Each step ends at the count at which the next newer one

@@ -18,7 +18,7 @@ from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.template_differences import placement_rules
 from kschedx.model.snapshot.snapshot import decode_annotation
 
-ADDITIONS: Final = "kschedx.io/additions"
+ADDITIONS_ANNOTATION: Final = "kschedx.io/additions"
 """The annotation in which a simulated pod carries its additions, as JSON."""
 
 
@@ -81,9 +81,9 @@ class Addition(Struct, frozen=True):
 
 def additions_of(pod: Pod) -> tuple[Addition, ...]:
     """Return what admission has added to a simulated pod. A pod of the cluster has no such list."""
-    if ADDITIONS not in pod.metadata.annotations:
+    if ADDITIONS_ANNOTATION not in pod.metadata.annotations:
         return ()
-    return decode_annotation(pod, ADDITIONS, tuple[Addition, ...]) or ()
+    return decode_annotation(pod, ADDITIONS_ANNOTATION, tuple[Addition, ...]) or ()
 
 
 def without_additions(pod: Pod, additions: Sequence[Addition]) -> Pod:
@@ -133,7 +133,7 @@ def is_injected(pod: Pod, container: str) -> bool:
 def added_rule_clause(addition: Addition) -> str:
     """Return a clause such as "admission adds a nodeSelector for disk".
 
-    If the addition is only assumed, the clause names no source: `assumptions_on` does that.
+    If the addition is only assumed, the clause names no source: `describe_additions` does that.
     """
     source = {
         AdditionSource.POD: ", as in the pods that exist now",
@@ -142,7 +142,7 @@ def added_rule_clause(addition: Addition) -> str:
     return f"admission adds a {addition.rule}{source}"
 
 
-def assumptions_on(pods: Iterable[Pod], *, assumed: bool) -> Iterator[str]:
+def describe_additions(pods: Iterable[Pod], *, assumed: bool) -> Iterator[str]:
     """Yield a clause for each source of the additions of simulated pods, without repeats.
 
     With `assumed`, describe only the uncertain additions; without it, only the certain ones.

@@ -33,7 +33,9 @@ class WebhookEffect(Record):
     """A clause on why the effect is not certain; empty if it is, or nothing suggests a change."""
 
     @classmethod
-    def seen_in(cls, alike: Sequence[Example], webhooks: Sequence[Webhook], *, sure: bool) -> Self:
+    def from_examples(
+        cls, alike: Sequence[Example], webhooks: Sequence[Webhook], *, sure: bool
+    ) -> Self:
         """Return the effect of `webhooks` on a new pod, judged by pods that they have seen.
 
         `alike` has one example from each other namespace that the same webhooks select. `sure` is
@@ -54,7 +56,10 @@ class WebhookEffect(Record):
         # For a webhook that sees all pods, one namespace does not show that it changes them all.
         has_enough_evidence = sure if opt_in else len(changed) > 1
         if len(changed) == len(examples) and has_enough_evidence:
-            if all(outline(example.mutation) == outline(first.mutation) for example in changed):
+            if all(
+                mutation_shape(example.mutation) == mutation_shape(first.mutation)
+                for example in changed
+            ):
                 lowers_request = any(map(_lowers_request, first.mutation.amounts))
                 return cls(first, _describe_doubt(suspects, first) if lowers_request else "")
             # The mutations differ. Carry over just the injected containers, if those agree.
@@ -64,7 +69,7 @@ class WebhookEffect(Record):
         return cls(doubt=_describe_doubt(suspects, first))
 
     @classmethod
-    def unseen(cls, related: Sequence[Example], webhooks: Sequence[Webhook]) -> Self:
+    def without_examples(cls, related: Sequence[Example], webhooks: Sequence[Webhook]) -> Self:
         """Return the effect of a combination of `webhooks` that no existing pod has gone through.
 
         The effect is at most a doubt. `related` has the examples from other namespaces that at
@@ -83,7 +88,7 @@ class WebhookEffect(Record):
         return cls(doubt=f"no pod shows what {_name_webhooks(injectors)} would add to its pods")
 
     @classmethod
-    def of_unread(cls, others: Iterable[Example]) -> Self:
+    def for_unread_webhooks(cls, others: Iterable[Example]) -> Self:
         """Return the effect in a cluster whose webhook configurations were not read.
 
         It is a doubt if any of the `others`, from other namespaces, has an unknown sidecar.
@@ -121,7 +126,7 @@ def _lowers_request(change: ChangedAmount) -> bool:
     return change.side == REQUESTS and to_nano(actual or 0) < to_nano(written or 0)
 
 
-def outline(mutation: Mutation) -> object:
+def mutation_shape(mutation: Mutation) -> object:
     """Return a key that is equal for mutations which differ only in their amounts."""
     new_values = [change.actual for change in (*mutation.fields, *mutation.selectors)]
     return _injected_names(mutation), new_values, mutation.added

@@ -16,16 +16,16 @@ from kschedx.model.api.pod import Container, Pod, PodTemplate, Toleration
 from kschedx.model.api.release import Release
 from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
 from kschedx.model.api.vertical_autoscaler import VpaUpdates
-from kschedx.model.api.workloads.job import NEXT_RUN, CronJob
+from kschedx.model.api.workloads.job import NEXT_RUN_SUFFIX, CronJob
 from kschedx.model.api.workloads.leaderworkerset import EXCLUSIVE_TOPOLOGY
 from kschedx.model.api.workloads.revision import ControllerRevision
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import REVISION_LABEL, Templated, Workload
 from kschedx.model.cluster.mutations.mutation import (
     NODE_TERMS,
-    POD_RULES,
+    POD_RULE_LISTS,
     ChangedAmount,
-    Injected,
+    InjectedContainer,
     Mutation,
     containers_of,
     is_same_amount,
@@ -35,10 +35,10 @@ from kschedx.model.cluster.mutations.mutation import (
 from kschedx.model.cluster.ownership import (
     Owner,
     is_one_per_node,
-    labelled_owner,
-    owner_by_hash,
     owner_of,
     pod_owner_kind,
+    workload_from_replica_set_name,
+    workload_named_by_label,
 )
 from kschedx.model.ecosystem.injectors import INJECTOR_OF, LIMITS, REQUESTS, Injector
 from kschedx.model.ecosystem.operator_pods import OPERATOR_LABELS
@@ -109,7 +109,7 @@ class Example(Record):
         certain = tuple(each for each in injected if each.container.name in INJECTOR_OF)
         return cls(newest, workload, stored.template, Mutation(certain))
 
-    def injected_by(self, injector: Injector) -> tuple[Injected, ...]:
+    def injected_by(self, injector: Injector) -> tuple[InjectedContainer, ...]:
         """Return the containers that this injector has added to the example's pod."""
         names = injector.container_names
         return tuple(each for each in self.mutation.injected if each.container.name in names)
@@ -129,15 +129,15 @@ def example_workload_of(pod: Pod, snapshot: Snapshot) -> Owner | None:
     That is the Deployment above a ReplicaSet, or the CronJob above a Job. Return None for a pod
     without an owner.
     """
-    if (labelled := labelled_owner(pod, snapshot)) is not None:
+    if (labelled := workload_named_by_label(pod, snapshot)) is not None:
         return Owner.of(labelled)
     owner = owner_of(pod.metadata)
     stored = stored_workload(owner, snapshot)
     # kschedx makes up a Job with this suffix for the next run of a CronJob.
-    if stored is None and owner is not None and owner.name.endswith(NEXT_RUN):
-        return Owner(CronJob.kind_name, owner.namespace, owner.name.removesuffix(NEXT_RUN))
+    if stored is None and owner is not None and owner.name.endswith(NEXT_RUN_SUFFIX):
+        return Owner(CronJob.kind_name, owner.namespace, owner.name.removesuffix(NEXT_RUN_SUFFIX))
     if stored is None:
-        return owner_by_hash(pod) or owner
+        return workload_from_replica_set_name(pod) or owner
     parent = owner_of(stored.metadata)
     is_scheduled_run = parent is not None and pod_owner_kind(parent.kind).runs_on_schedule
     return parent if parent and (stored.holds_one_revision or is_scheduled_run) else owner
@@ -298,7 +298,10 @@ def _amounts_set_by_webhooks(
         default = getattr(defaulted[change.container], change.side).get(change.resource)
         if is_same_amount(default, change.actual):
             continue
-        if updates.has_set(pod, change.container, change.resource) and change.actual is not None:
+        if (
+            updates.has_set_request(pod, change.container, change.resource)
+            and change.actual is not None
+        ):
             yield change._replace(autoscaler=updates.autoscaler)
         elif change.actual is None:
             # Policies remove limits. Any other missing amount is a default that came later.
@@ -329,7 +332,9 @@ def _is_former_default(change: ChangedAmount, pod: Pod, admission: Admission) ->
 
 def _without_controllers_rules(mutation: Mutation, pod: Pod, snapshot: Snapshot) -> Mutation:
     """Return the mutation without the rules and volumes that the pod's controller or Kueue adds."""
-    owner = labelled_owner(pod, snapshot) or stored_workload(owner_of(pod.metadata), snapshot)
+    owner = workload_named_by_label(pod, snapshot) or stored_workload(
+        owner_of(pod.metadata), snapshot
+    )
     if owner is None or owner.claim_templates:
         # The added claims may come from volumeClaimTemplates.
         mutation = mutation.without_lists(["claims"])
@@ -337,7 +342,7 @@ def _without_controllers_rules(mutation: Mutation, pod: Pod, snapshot: Snapshot)
         # The controllers of LeaderWorkerSets and Argo Rollouts add pod affinity of their own.
         topology_key = pod.metadata.annotations.get(EXCLUSIVE_TOPOLOGY)
         selectors = tuple(change for change in mutation.selectors if change.name != topology_key)
-        mutation = replace(mutation.without_lists(POD_RULES), selectors=selectors)
+        mutation = replace(mutation.without_lists(POD_RULE_LISTS), selectors=selectors)
     if _MANAGED_BY_KUEUE in pod.labels:
         mutation = replace(mutation.without_lists(["tolerations"]), selectors=())
     if is_one_per_node(pod):

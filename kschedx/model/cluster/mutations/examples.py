@@ -28,13 +28,17 @@ from kschedx.model.api.webhooks import (
 )
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.mutations.elsewhere import WebhookEffect, outline, with_lowest_requests
+from kschedx.model.cluster.mutations.elsewhere import (
+    WebhookEffect,
+    mutation_shape,
+    with_lowest_requests,
+)
 from kschedx.model.cluster.mutations.example import Example, example_workload_of, stored_workload
-from kschedx.model.cluster.mutations.mutation import POD_RULES, Mutation, containers_of
+from kschedx.model.cluster.mutations.mutation import POD_RULE_LISTS, Mutation, containers_of
 from kschedx.model.cluster.ownership import Owner, owner_of, pods_in_namespace
 from kschedx.model.cluster.webhooks import namespace_named
 from kschedx.model.ecosystem.injectors import INJECTOR_OF, Injector, is_unlisted_switch
-from kschedx.model.snapshot.admission.unread_fields import REAL_POD
+from kschedx.model.snapshot.admission.unread_fields import REAL_POD_ANNOTATION
 from kschedx.model.snapshot.snapshot import Snapshot
 
 Marks = frozenset[tuple[str, str]]
@@ -104,12 +108,14 @@ class Examples:
 
         Return "" if there is no such doubt. The parameters are those of `for_pod`.
         """
-        if REAL_POD in pod.metadata.annotations:  # a server-side dry run has shown the real pod
+        if (
+            REAL_POD_ANNOTATION in pod.metadata.annotations
+        ):  # a server-side dry run has shown the real pod
             return ""
         local_examples = self._local_examples(pod, workload)
         has_no_pods = not (local_examples or (workload and self.has_pods(workload)))
         if has_no_pods and not self.snapshot.read(MutatingWebhookConfiguration):
-            return WebhookEffect.of_unread(self._examples_elsewhere(pod, since="")).doubt
+            return WebhookEffect.for_unread_webhooks(self._examples_elsewhere(pod, since="")).doubt
         return self._effect_of_unseen(pod, local_examples, now).doubt
 
     def _effect_of_unseen(
@@ -150,14 +156,14 @@ class Examples:
             if self._mutators_of(example) == mutators
         )
         if compared := list(islice(with_same_mutators, _MAX_NAMESPACES)):
-            return WebhookEffect.seen_in(compared, unseen, sure=is_namespace_known)
+            return WebhookEffect.from_examples(compared, unseen, sure=is_namespace_known)
 
         related: list[Example] = []
         if opt_in_names:
             for example in self._examples_elsewhere(pod, since):
                 if any(name in opt_in_names for name, _ in self._mutators_of(example)):
                     related.append(example)
-        return WebhookEffect.unseen(related, unseen)
+        return WebhookEffect.without_examples(related, unseen)
 
     def _examples_elsewhere(self, pod: Pod, since: str) -> Iterator[Example]:
         """Yield the best neighbour that the pod would have in each other namespace."""
@@ -231,7 +237,7 @@ class Examples:
             if len(marks & their_marks) == most_shared
         ]
         # A mutation that only one of several neighbours has was probably meant for that one.
-        outlines = [outline(example.mutation) for example in closest]
+        outlines = [mutation_shape(example.mutation) for example in closest]
         usual = next((each for each in outlines if outlines.count(each) > 1), outlines[0])
         typical = (example for example, key in zip(closest, outlines, strict=True) if key == usual)
         return max(typical, key=_evidence_rank, default=None)
@@ -256,7 +262,7 @@ class Examples:
                 )
         return candidates
 
-    def model_of(self, injector: Injector) -> Example | None:
+    def example_with_defaults(self, injector: Injector) -> Example | None:
         """Return the newest example with this injector's containers at their default size.
 
         It shows the defaults of this installation of the injector. Return None if no pod does.
@@ -301,7 +307,7 @@ class Examples:
         pods = self.snapshot.all(Pod).values()
         return any(VPA_UPDATES in pod.metadata.annotations for pod in pods)
 
-    def may_run(self, injector: Injector) -> bool:
+    def may_be_installed(self, injector: Injector) -> bool:
         """Return whether the injector may be installed: False if no webhook or pod shows it."""
         configurations = self.snapshot.all(MutatingWebhookConfiguration).values()
         names = (webhook.name for item in configurations for webhook in item.webhooks)
@@ -337,7 +343,7 @@ def _selecting_webhooks(
     namespace = namespace_named(namespace_name, snapshot) if configurations else None
     for configuration in configurations:
         for webhook in configuration.webhooks:
-            if webhook.sees_new_pods and webhook.selects(namespace, labels):
+            if webhook.matches_new_pods and webhook.selects(namespace, labels):
                 yield webhook, configuration.metadata.creation_timestamp or ""
 
 
@@ -390,7 +396,7 @@ def _adapted_to(example: Example, pod: Pod) -> Example:
         return may_match(selector, pod.labels) or not may_match(selector, example.pod.labels)
 
     added = {
-        name: tuple(filter(suits_pod, rules)) if name in POD_RULES else rules
+        name: tuple(filter(suits_pod, rules)) if name in POD_RULE_LISTS else rules
         for name, rules in example.mutation.added.items()
     }
     mutation = replace(example.mutation, amounts=amounts, added=added)

@@ -18,10 +18,10 @@ from kschedx.model.cluster.mutations.addition import AdditionSource, additions_o
 from kschedx.model.cluster.mutations.example import Example
 from kschedx.model.cluster.mutations.examples import Examples, examples_in
 from kschedx.model.cluster.mutations.mutation import (
-    Injected,
+    InjectedContainer,
     Mutation,
     containers_of,
-    is_completed,
+    is_sidecar_stub,
     with_amount,
 )
 from kschedx.model.cluster.ownership import Owner
@@ -29,8 +29,8 @@ from kschedx.model.ecosystem.injectors import (
     INJECTOR_OF,
     INJECTORS,
     LIMITS,
+    NET_ADMIN_CONTAINERS,
     REQUESTS,
-    WITH_NET_ADMIN,
     Injector,
     SwitchPlace,
 )
@@ -122,14 +122,21 @@ def changed_injections(
         if not seen_containers:
             # The injector is on, but no example has its containers. Assume that the examples are
             # older than the switch, unless it was on before and may have no effect here.
-            may_be_ineffective = examples.snapshot.lacks_switches or not examples.may_run(injector)
+            may_be_ineffective = examples.snapshot.lacks_switches or not examples.may_be_installed(
+                injector
+            )
             if not (before.is_on and may_be_ineffective):
-                yield injector, _predict_injection(injector, now, examples.model_of(injector))
+                yield (
+                    injector,
+                    _predict_injection(injector, now, examples.example_with_defaults(injector)),
+                )
         elif not now.is_on and now.is_on != before.is_on:
             yield injector, None
         elif (now.overrides, now.left_out) != (before.overrides, before.left_out):
             example_has_defaults = not (before.overrides or before.left_out)
-            default_example = example if example_has_defaults else examples.model_of(injector)
+            default_example = (
+                example if example_has_defaults else examples.example_with_defaults(injector)
+            )
             changed = _predict_injection(injector, now, default_example, current=seen_containers)
             if changed.mutation.injected != seen_containers:
                 yield injector, changed
@@ -143,9 +150,9 @@ def container_with_net_admin(pod: Pod, snapshot: Snapshot) -> str:
     """
     for addition in additions_of(pod):
         name = addition.container
-        if addition.is_injected and name in WITH_NET_ADMIN:
+        if addition.is_injected and name in NET_ADMIN_CONTAINERS:
             is_seen = addition.source is not AdditionSource.INJECTOR
-            if is_seen or examples_in(snapshot).model_of(INJECTOR_OF[name]):
+            if is_seen or examples_in(snapshot).example_with_defaults(INJECTOR_OF[name]):
                 return name
     return ""
 
@@ -167,14 +174,16 @@ def _settings_of_example(
 def _is_in_template(injector: Injector, spec: PodSpec) -> bool:
     """Return whether a template has the injector's containers itself, as an Istio gateway does."""
     names = (container.name for container in containers_of(spec))
-    return any(name in injector.container_names and not is_completed(name, spec) for name in names)
+    return any(
+        name in injector.container_names and not is_sidecar_stub(name, spec) for name in names
+    )
 
 
 def _predict_injection(
     injector: Injector,
     settings: _Settings,
     default_example: Example | None,
-    current: tuple[Injected, ...] = (),
+    current: tuple[InjectedContainer, ...] = (),
 ) -> SourcedMutation:
     """Return the containers that an injector adds to a pod with these settings.
 
@@ -196,13 +205,13 @@ def _predict_injection(
     return SourcedMutation(Mutation(tuple(injected)), AdditionSource.INJECTOR, injector.product)
 
 
-def _default_containers(injector: Injector) -> Iterator[Injected]:
+def _default_containers(injector: Injector) -> Iterator[InjectedContainer]:
     """Yield the injector's containers with the default amounts that the table has for them."""
     for sidecar in injector.sidecars:
         is_native_sidecar = sidecar.is_init and sidecar.keeps_running
         container = Container(sidecar.name, restart_policy="Always" if is_native_sidecar else "")
         container = _with_amounts(container, injector.defaults)
-        yield Injected(container, sidecar.is_init, is_first=sidecar.is_init)
+        yield InjectedContainer(container, sidecar.is_init, is_first=sidecar.is_init)
 
 
 def _with_overrides(container: Container, injector: Injector, settings: _Settings) -> Container:

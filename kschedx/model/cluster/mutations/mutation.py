@@ -30,14 +30,14 @@ NODE_TERMS: Final = "required_nodes"
 """The attribute of `PodSpec` that has the terms of the required node affinity."""
 SINGLE_FIELDS: Final = (*(f.attribute for f in fields_with(Trait.WEBHOOKS_REPLACE)), NODE_TERMS)
 """The attributes of `PodSpec` that a webhook sets as a whole, such as `scheduler_name`."""
-POD_RULES: Final = ("spread", "affinity", "preferred_affinity", "anti", "preferred_anti")
-"""The names, in `lists_of`, of the lists whose rules select other pods."""
+POD_RULE_LISTS: Final = ("spread", "affinity", "preferred_affinity", "anti", "preferred_anti")
+"""The names, in `extensible_lists`, of the lists whose rules select other pods."""
 
 Lists = Mapping[str, tuple[Any, ...]]
-"""The entries of a pod's lists, such as its tolerations, by the names that `lists_of` uses."""
+"""The entries of a pod's lists, such as its tolerations, by their names in `extensible_lists`."""
 
 
-class Injected(NamedTuple):
+class InjectedContainer(NamedTuple):
     """A container that admission has added, and that the template does not have."""
 
     container: Container
@@ -98,7 +98,7 @@ class ChangedField(NamedTuple):
 class Mutation(Record):
     """The differences between a pod and the template that it was made from."""
 
-    injected: tuple[Injected, ...] = ()
+    injected: tuple[InjectedContainer, ...] = ()
     amounts: tuple[ChangedAmount, ...] = ()
     fields: tuple[ChangedField, ...] = ()
     """The changes of `SINGLE_FIELDS`."""
@@ -133,8 +133,8 @@ class Mutation(Record):
             ChangedField(key, written.node_selector.get(key), value)
             for key, value in actual.node_selector.items()
         )
-        written_lists = lists_of(written)
-        actual_lists = lists_of(actual)
+        written_lists = extensible_lists(written)
+        actual_lists = extensible_lists(actual)
         return cls(
             injected=injected,
             amounts=tuple(_changed_amounts(written, actual)),
@@ -156,7 +156,7 @@ class Mutation(Record):
         if self.amounts:
             pod = pod.with_containers(self._with_amounts)
         for sidecar in self.injected:
-            if is_completed(sidecar.container.name, pod.spec):
+            if is_sidecar_stub(sidecar.container.name, pod.spec):
                 pod = pod.with_containers(partial(_fill_in_stub, sidecar.container))
 
         spec = pod.spec
@@ -180,7 +180,7 @@ class Mutation(Record):
             if getattr(spec, change.name) == change.written or change.is_forced:
                 spec = _with_field(spec, change.name, change.actual)
         if self.added or self.removed:
-            lists = lists_of(spec)
+            lists = extensible_lists(spec)
             kept = _subtract(lists, self.removed)
             spec = _with_lists(spec, kept, _subtract(self.added, lists))
         metadata = replace(pod.metadata, labels=self.labels | pod.labels)
@@ -205,7 +205,7 @@ def containers_of(spec: PodSpec) -> tuple[Container, ...]:
     return *spec.init_containers, *spec.containers
 
 
-def is_completed(name: str, spec: PodSpec) -> bool:
+def is_sidecar_stub(name: str, spec: PodSpec) -> bool:
     """Return whether the spec's container `name` is only a stub, which its injector fills in.
 
     A template may list istio-proxy beside its own containers, to customize the sidecar. In a
@@ -214,7 +214,7 @@ def is_completed(name: str, spec: PodSpec) -> bool:
     """
     injector = INJECTOR_OF.get(name)
     names = {container.name for container in containers_of(spec)}
-    if injector is None or injector.completes != name or name not in names:
+    if injector is None or injector.stub_container != name or name not in names:
         return False
     has_app_container = any(container.name != name for container in spec.containers)
     return has_app_container and names.intersection(injector.container_names) == {name}
@@ -249,7 +249,7 @@ def is_same_amount(first: Quantity | None, second: Quantity | None) -> bool:
 
 def _find_injected(
     containers: tuple[Container, ...], written_names: Collection[str], *, is_init: bool
-) -> Iterable[Injected]:
+) -> Iterable[InjectedContainer]:
     """Yield those of a pod's `containers` that its template does not name."""
     written_at = [index for index, each in enumerate(containers) if each.name in written_names]
     after_sidecars = [index + 1 for index, each in enumerate(containers) if each.restartable]
@@ -258,11 +258,11 @@ def _find_injected(
     template_start = written_at[0] if written_at else max(after_sidecars, default=0)
     for index, container in enumerate(containers):
         if container.name not in written_names:
-            yield Injected(container, is_init, is_first=index < template_start)
+            yield InjectedContainer(container, is_init, is_first=index < template_start)
 
 
 def _with_injected(
-    containers: tuple[Container, ...], injected: list[Injected]
+    containers: tuple[Container, ...], injected: list[InjectedContainer]
 ) -> tuple[Container, ...]:
     """Return `containers` with the injected ones placed before or after them."""
     before = (sidecar.container for sidecar in injected if sidecar.is_first)
@@ -294,7 +294,7 @@ def _with_field(spec: PodSpec, name: str, value: Any) -> PodSpec:
     return replace(spec, affinity=replace(spec.affinity or Affinity(), node_affinity=node_affinity))
 
 
-def lists_of(spec: PodSpec) -> Lists:
+def extensible_lists(spec: PodSpec) -> Lists:
     """Return the lists of a spec to which admission may add entries, each under a short name."""
     affinity = spec.affinity or Affinity()
     pod_affinity = affinity.pod_affinity or PodAffinity()
@@ -339,7 +339,7 @@ def _subtract(lists: Lists, others: Lists) -> Lists:
 def _with_lists(spec: PodSpec, kept: Lists, new: Lists) -> PodSpec:
     """Return the spec with each list set to its `kept` entries, followed by its `new` ones.
 
-    This is the reverse of `lists_of`. Claims and node requirements are only ever added.
+    This is the reverse of `extensible_lists`. Claims and node requirements are only ever added.
     """
 
     def entries(name: str) -> tuple[Any, ...]:
@@ -381,7 +381,7 @@ def without_label_keys(spec: PodSpec) -> PodSpec:
     """
     if spec.affinity is None and not spec.topology_spread_constraints:
         return spec
-    lists = dict(lists_of(spec))
+    lists = dict(extensible_lists(spec))
     for name in ("affinity", "anti"):
         lists[name] = tuple(map(_term_as_written, lists[name]))
         lists[f"preferred_{name}"] = tuple(

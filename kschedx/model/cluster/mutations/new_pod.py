@@ -24,10 +24,15 @@ from kschedx.model.api.quantity import CPU, MEMORY, format_exact, is_quantity, s
 from kschedx.model.api.release import Release
 from kschedx.model.api.vertical_autoscaler import VerticalPodAutoscaler
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.accounting import Accounting, in_units, pod_limits, pod_requests
+from kschedx.model.cluster.accounting import (
+    Accounting,
+    pod_limits,
+    pod_requests,
+    to_scheduler_units,
+)
 from kschedx.model.cluster.events import latest_event
 from kschedx.model.cluster.mutations.addition import (
-    ADDITIONS,
+    ADDITIONS_ANNOTATION,
     Addition,
     AdditionSource,
     additions_of,
@@ -42,7 +47,7 @@ from kschedx.model.cluster.mutations.mutation import (
     with_amount,
     without_label_keys,
 )
-from kschedx.model.cluster.mutations.real_pod import real_mutation
+from kschedx.model.cluster.mutations.real_pod import mutation_from_dry_run
 from kschedx.model.cluster.mutations.vertical import autoscaler_of, with_recommendation
 from kschedx.model.cluster.ownership import Owner, template_of
 from kschedx.model.cluster.template_differences import PlacementRule, placement_rules
@@ -50,7 +55,7 @@ from kschedx.model.ecosystem.injectors import LIMITS, REQUESTS
 from kschedx.model.ecosystem.node_selectors import OPENSHIFT_SELECTOR
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.admission.defaults import pod_defaults
-from kschedx.model.snapshot.admission.unread_fields import REAL_POD
+from kschedx.model.snapshot.admission.unread_fields import REAL_POD_ANNOTATION
 from kschedx.model.snapshot.events import FAILED_CREATE
 from kschedx.model.snapshot.snapshot import Snapshot, with_annotation
 
@@ -70,11 +75,11 @@ def admit_pod(pod: Pod, admission: Admission, uid: str) -> Pod:
     if autoscaler := autoscaler_of(workload, admission.snapshot):
         stored, changes = with_recommendation(stored, autoscaler, admission, additions)
         additions += changes
-    elif workload is not None and REAL_POD not in pod.metadata.annotations:
+    elif workload is not None and REAL_POD_ANNOTATION not in pod.metadata.annotations:
         stored, changes = _with_refused_amounts(stored, workload, admission)
         additions += changes
-    if additions or ADDITIONS in stored.metadata.annotations:
-        stored = with_annotation(stored, ADDITIONS, tuple(additions))
+    if additions or ADDITIONS_ANNOTATION in stored.metadata.annotations:
+        stored = with_annotation(stored, ADDITIONS_ANNOTATION, tuple(additions))
     return replace(stored, metadata=replace(stored.metadata, uid=uid))
 
 
@@ -116,7 +121,7 @@ def replacement_of(pod: Pod, snapshot: Snapshot) -> Pod:
     return new if additions_of(new) else copy
 
 
-def recreated(pod: Pod, snapshot: Snapshot) -> Pod:
+def recreated_pod(pod: Pod, snapshot: Snapshot) -> Pod:
     """Return the `replacement_of` a pod with the old pod's uid and metadata, except annotations."""
     new = replacement_of(pod, snapshot)
     return replace(new, metadata=replace(pod.metadata, annotations=new.metadata.annotations))
@@ -128,7 +133,7 @@ def assumption_on_webhooks(pod: Pod, snapshot: Snapshot) -> Iterator[str]:
     Yield nothing if none sees the pod, or if a dry run has shown what they do.
     """
     names = sorted({name for name, _ in mutators_of(pod, snapshot)})
-    if names and REAL_POD not in pod.metadata.annotations:
+    if names and REAL_POD_ANNOTATION not in pod.metadata.annotations:
         other = " other" if additions_of(pod) else ""
         yield f"new pods get no{other} change from {join_names(names)}"
 
@@ -149,7 +154,7 @@ def _run_admission(
 ) -> tuple[Pod, list[Addition]]:
     """Return the pod after webhooks and built-in admission plugins, and what the webhooks add."""
     pod = pod_defaults(pod, admission.server)
-    if (dry_run_mutation := real_mutation(pod, admission)) is not None:
+    if (dry_run_mutation := mutation_from_dry_run(pod, admission)) is not None:
         changed = dry_run_mutation.apply(pod)
         sourced = SourcedMutation(dry_run_mutation, AdditionSource.DRY_RUN, "")
         stored, _ = admission.pod(changed)
@@ -295,7 +300,7 @@ def _with_refused_amounts(
     admission_as_read = Admission(examples.snapshot, admission.server)
     requested_pod = _pod_from_template(creator, creator.template)
     refused_pod, _ = _run_admission(requested_pod, workload, admission_as_read, examples)
-    excess = beyond(refused_pod, reported, Accounting.of(admission.server))
+    excess = excess_over_pod(refused_pod, reported, Accounting.of(admission.server))
     if not (excess and pod.spec.containers):
         return pod, []
     first, *others = pod.spec.containers
@@ -324,11 +329,11 @@ def _reported_amounts(workload: Workload, since: str, snapshot: Snapshot) -> Sid
     return amounts
 
 
-def beyond(pod: Pod, reported: SideAmounts, accounting: Accounting) -> SideAmounts:
+def excess_over_pod(pod: Pod, reported: SideAmounts, accounting: Accounting) -> SideAmounts:
     """Return by how much the `reported` amounts exceed the pod's totals, where they do."""
     totals = {
-        REQUESTS: in_units(pod_requests(pod, accounting, use_status=False)),
-        LIMITS: in_units(pod_limits(pod, accounting)),
+        REQUESTS: to_scheduler_units(pod_requests(pod, accounting, use_status=False)),
+        LIMITS: to_scheduler_units(pod_limits(pod, accounting)),
     }
     excess = {}
     for (side, name), amount in reported.items():

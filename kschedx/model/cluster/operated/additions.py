@@ -1,9 +1,9 @@
 """Completes the pod spec of a custom resource with what its operator is known to add.
 
 For example, RabbitMQ's operator adds an init container and a zone spread to every pod. The table
-`COMPARED` lists such `Additions` for each kind. Pod specs are plain dicts here, as in JSON. A
-`place` is the part of the custom resource that describes one set of equal pods, such as a node set
-of Elasticsearch.
+`COMPARED` lists such `OperatorAdditions` for each kind. Pod specs are plain dicts here, as in JSON.
+A `place` is the part of the custom resource that describes one set of equal pods, such as a node
+set of Elasticsearch.
 """
 
 from collections.abc import Iterator, Mapping
@@ -12,7 +12,11 @@ from typing import Any, Final
 from kschedx.model.cluster.operated.places import ResourcePart
 from kschedx.model.cluster.operated.pod_requests import raised_limits
 from kschedx.model.cluster.placement import HOSTNAME, ZONE
-from kschedx.model.ecosystem.compared_operators import NO_DEFAULT_SPREAD, Additions, Helper
+from kschedx.model.ecosystem.compared_operators import (
+    NO_DEFAULT_SPREAD,
+    HelperContainer,
+    OperatorAdditions,
+)
 from kschedx.model.ecosystem.owner_kind import (
     CONTAINERS,
     HOST_NETWORK,
@@ -22,7 +26,7 @@ from kschedx.model.ecosystem.owner_kind import (
     SPREAD,
 )
 
-Plain = dict[str, Any]
+JsonObject = dict[str, Any]
 """A pod spec, or a part of one, as in JSON."""
 
 PREFERRED: Final = "preferredDuringSchedulingIgnoredDuringExecution"
@@ -30,7 +34,7 @@ _MERGE_KEYS: Final = {CONTAINERS: "name", INIT_CONTAINERS: "name", SPREAD: "topo
 """The lists that a strategic merge patch merges item by item, each with the identifying key."""
 
 
-def patched(value: Any, patch: Any, name: str = "") -> Any:
+def strategic_merge(value: Any, patch: Any, name: str = "") -> Any:
     """Return `value` with a strategic merge patch applied.
 
     `value` is a pod spec, or the part of one that is in a field called `name`.
@@ -38,13 +42,15 @@ def patched(value: Any, patch: Any, name: str = "") -> Any:
     if merge_key := _MERGE_KEYS.get(name):
         old_items = {item.get(merge_key): item for item in value or ()}
         new_items = {item.get(merge_key): item for item in patch or ()}
-        return list(patched(old_items, new_items).values())
+        return list(strategic_merge(old_items, new_items).values())
     if isinstance(value, dict) and isinstance(patch, dict):
-        return value | {key: patched(value.get(key), change, key) for key, change in patch.items()}
+        return value | {
+            key: strategic_merge(value.get(key), change, key) for key, change in patch.items()
+        }
     return patch
 
 
-def with_additions(spec: Plain, place: ResourcePart, labels: Mapping[str, str]) -> Plain:
+def with_additions(spec: JsonObject, place: ResourcePart, labels: Mapping[str, str]) -> JsonObject:
     """Return a pod spec with the containers, default requests and rules that the operator adds.
 
     What the custom resource states overrides them. `labels` are those of the pods.
@@ -60,7 +66,7 @@ def with_additions(spec: Plain, place: ResourcePart, labels: Mapping[str, str]) 
     if (key := additions.spreads_by) and annotations.get(NO_DEFAULT_SPREAD) != "true":
         rule = {"maxSkew": 1, "topologyKey": ZONE, "whenUnsatisfiable": "ScheduleAnyway"}
         rule["labelSelector"] = {"matchLabels": {key: labels[key]}}
-        spec[SPREAD] = patched([rule], spec.get(SPREAD), SPREAD)
+        spec[SPREAD] = strategic_merge([rule], spec.get(SPREAD), SPREAD)
     if (key := additions.avoids_by) and "affinity" not in place.setting(POD_SPEC, {}):
         term = {"topologyKey": HOSTNAME, "labelSelector": {"matchLabels": {key: labels[key]}}}
         terms = {PREFERRED: [{"weight": 100, "podAffinityTerm": term}]}
@@ -68,11 +74,11 @@ def with_additions(spec: Plain, place: ResourcePart, labels: Mapping[str, str]) 
     return spec
 
 
-def _with_default_resources(spec: Plain, place: ResourcePart) -> Plain:
+def _with_default_resources(spec: JsonObject, place: ResourcePart) -> JsonObject:
     """Return a copy of the spec whose containers have the resources that the operator fills in."""
     additions = place.additions
     containers = []
-    main_resources: Plain = {}
+    main_resources: JsonObject = {}
     for container in spec[CONTAINERS]:
         is_main = container.get("name") == place.rules.container
         if is_main:
@@ -88,17 +94,19 @@ def _with_default_resources(spec: Plain, place: ResourcePart) -> Plain:
     return {**spec, CONTAINERS: containers, INIT_CONTAINERS: init_containers}
 
 
-def _with_default_requests(container: Plain, additions: Additions) -> Plain:
+def _with_default_requests(container: JsonObject, additions: OperatorAdditions) -> JsonObject:
     """Return the container with the operator's default for each request that it does not state."""
     defaults = {"requests": dict(additions.requests), "limits": {}}
-    resources = patched(defaults, container.get(RESOURCES, {}))
+    resources = strategic_merge(defaults, container.get(RESOURCES, {}))
     if additions.raises_limits:
         raised = raised_limits(resources["requests"], resources["limits"])
         resources["limits"] = resources["limits"] | raised
     return {**container, RESOURCES: resources}
 
 
-def _with_helper(stated: list[Plain], helper: Helper, place: ResourcePart) -> list[Plain]:
+def _with_helper(
+    stated: list[JsonObject], helper: HelperContainer, place: ResourcePart
+) -> list[JsonObject]:
     """Return the `stated` containers together with one that the operator adds.
 
     A stated container with the helper's name is a patch of the helper.
@@ -109,14 +117,14 @@ def _with_helper(stated: list[Plain], helper: Helper, place: ResourcePart) -> li
     position = len(containers)
     for index, entry in enumerate(stated):
         if entry.get("name") == helper.name:
-            container = patched(container, entry)
+            container = strategic_merge(container, entry)
             position = index
             break
     containers.insert(0 if helper.is_first else position, container)
     return containers
 
 
-def unknown_additions(place: ResourcePart, spec: Plain) -> Iterator[str]:
+def unknown_additions(place: ResourcePart, spec: JsonObject) -> Iterator[str]:
     """Yield the resource's fields that make the operator add something which is not modelled."""
     yield from (path for path in place.additions.unknown if place.value(path) is not None)
     if spec.get(HOST_NETWORK) and place.is_compared:

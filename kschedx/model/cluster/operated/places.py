@@ -12,7 +12,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from kschedx.base.record import Record
-from kschedx.model.ecosystem.compared_operators import COMPARED, Additions
+from kschedx.model.ecosystem.compared_operators import COMPARED_OPERATORS, OperatorAdditions
 from kschedx.model.ecosystem.operator_pods import POD_RULES
 from kschedx.model.ecosystem.owner_kind import Scalar
 from kschedx.model.ecosystem.pod_rules import PodRules
@@ -83,17 +83,19 @@ class ResourcePart(Record):
     def rules(self) -> PodRules:
         """How the operator names, labels and counts the pods of this part."""
         rules = POD_RULES[self.resource.group, self.resource.kind]
-        return rules.of_part.get(self.field, rules)
+        return rules.rules_by_part.get(self.field, rules)
 
     @property
     def is_compared(self) -> bool:
         """Whether kschedx's model of this kind was compared with the real operator."""
-        return (self.resource.group, self.resource.kind) in COMPARED
+        return (self.resource.group, self.resource.kind) in COMPARED_OPERATORS
 
     @property
-    def additions(self) -> Additions:
+    def additions(self) -> OperatorAdditions:
         """The containers and defaults that the operator adds; empty unless `is_compared`."""
-        return COMPARED.get((self.resource.group, self.resource.kind), Additions())
+        return COMPARED_OPERATORS.get(
+            (self.resource.group, self.resource.kind), OperatorAdditions()
+        )
 
     @property
     def name(self) -> str:
@@ -105,7 +107,7 @@ class ResourcePart(Record):
     def _resolve(self, path: str) -> str:
         """Return a path with this part's position in place of the placeholder, or of "@"."""
         position = self.field if self.index is None else f"{self.field}.{self.index}"
-        marker = _HERE if path.startswith(_HERE) else self.resource.known.placeholder
+        marker = _HERE if path.startswith(_HERE) else self.resource.owner_kind.placeholder
         return path.replace(marker, position).lstrip(".") if marker else path
 
     def below(self, path: str) -> Any:
@@ -127,15 +129,15 @@ class ResourcePart(Record):
         """Return the path of a setting such as "tolerations"; empty if there is no such field."""
         if self.paths is not None:
             return f"{_HERE}.{self.paths[setting]}" if setting in self.paths else ""
-        return self.resource.known.read_paths.get(setting, "")
+        return self.resource.owner_kind.read_paths.get(setting, "")
 
     def setting(self, setting: str, default: Any = None) -> Any:
         """Return this part's value of a setting such as "tolerations", or else `default`."""
         return self.value(self.path_of(setting), default)
 
-    def scalar(self, wanted: Scalar) -> str:
+    def path_of_scalar(self, wanted: Scalar) -> str:
         """Return the path of the resource's image, version or roles; empty if the kind has none."""
-        for path, scalar in self.resource.known.settings.items():
+        for path, scalar in self.resource.owner_kind.extra_fields.items():
             if scalar is wanted:
                 return path
         return ""
@@ -161,7 +163,7 @@ class ResourcePart(Record):
 def places_of(resource: CustomResource) -> Iterator[ResourcePart]:
     """Yield one part for each set of pods that a resource describes."""
     rules = ResourcePart(resource).rules
-    for part in resource.known.parts or ("",):
+    for part in resource.owner_kind.parts or ("",):
         if not part:
             yield ResourcePart(resource)
         elif part != rules.shared_part:  # a shared part has settings, but no pods
@@ -172,7 +174,7 @@ def places_of(resource: CustomResource) -> Iterator[ResourcePart]:
 
 def places_in(resource: CustomResource, part: str) -> Iterator[ResourcePart]:
     """Yield the parts that a pattern such as "nodeSets[name]" stands for: one for each item."""
-    paths = resource.known.other_paths.get(part)
+    paths = resource.owner_kind.other_paths.get(part)
 
     def expand(pattern: str) -> Iterator[ResourcePart]:
         field, bracket, rest = pattern.partition("[")

@@ -71,8 +71,8 @@ def invalid_fields(place: ResourcePart) -> Iterator[ResourceField]:
         place.path_of(REPLICAS),
         *rules.at_least,
         rules.at_most,
-        rules.times,
-        rules.times_at_most,
+        rules.multiplied_by,
+        rules.multiplier_at_most,
         rules.device and f"{rules.device}.quantity",
     )
     # What each field holds: a count, or an amount of a resource. `at_least` may also have numbers.
@@ -108,7 +108,7 @@ def refused_request(place: ResourcePart) -> InvalidField | None:
     """Return the request that the operator's webhook refuses; None if no refusal is known."""
     if any((*place.resource.unreadable_paths(), *invalid_fields(place))):
         return None
-    path = f"{place.resource.known.path_of(RESOURCES)}.requests"
+    path = f"{place.resource.owner_kind.path_of(RESOURCES)}.requests"
     resources = place.setting(RESOURCES, {})
     requests = resources.get("requests", {})
     limits = resources.get("limits", {})
@@ -198,7 +198,7 @@ def _resources_from_fields(place: ResourcePart) -> Resources:
             text = f"{size + overhead}Ki" if size else ""
         if text and is_quantity(text):
             requests[resource] = text
-    resources = {"requests": requests, "limits": device_of(place)}
+    resources = {"requests": requests, "limits": device_limits(place)}
     return {side: amounts for side, amounts in resources.items() if amounts}
 
 
@@ -208,7 +208,7 @@ def _parse_jvm_size(text: str) -> int:
     return int(size[1]) << 10 * "kmgtp".index(size[2] or "m") if size else 0
 
 
-def device_of(place: ResourcePart) -> dict[str, str]:
+def device_limits(place: ResourcePart) -> dict[str, str]:
     """Return the limit for a device, such as a GPU, that is stated as `name` and `quantity`.
 
     The result maps the extended resource to its amount, and is empty if no device is stated.

@@ -18,14 +18,13 @@ from kschedx.base.record import Record, replace
 from kschedx.model.api.meta import LabelSelector, ObjectMeta
 from kschedx.model.api.pod import PodSpec, PodTemplate
 from kschedx.model.api.quantity import CPU, MEMORY
-from kschedx.model.cluster.operated.additions import PREFERRED, patched, with_additions
+from kschedx.model.cluster.operated.additions import PREFERRED, strategic_merge, with_additions
 from kschedx.model.cluster.operated.places import ResourceField, ResourcePart, places_in, places_of
-from kschedx.model.cluster.operated.pod_requests import device_of, stated_resources
+from kschedx.model.cluster.operated.pod_requests import device_limits, stated_resources
 from kschedx.model.cluster.placement import ZONE
 from kschedx.model.ecosystem.owner_kind import (
     ANTI_AFFINITY,
     CONTAINERS,
-    COPIED,
     LABELS,
     NODE_AFFINITY,
     PLACEMENT,
@@ -33,6 +32,7 @@ from kschedx.model.ecosystem.owner_kind import (
     REPLICAS,
     RESOURCES,
     SPREAD,
+    STANDALONE_POD_FIELDS,
     TOLERATIONS,
     Scalar,
 )
@@ -70,7 +70,7 @@ class PodSet(Record):
     @property
     def shards(self) -> int:
         """The factor by which a field such as Prometheus's `shards` multiplies the pods; else 1."""
-        return max(int(self.place.value(self.place.rules.times, 1)), 1)
+        return max(int(self.place.value(self.place.rules.multiplied_by, 1)), 1)
 
     @property
     def role(self) -> str:
@@ -84,10 +84,10 @@ class PodSet(Record):
             if self.place.value(path) == value:
                 shown = value if isinstance(value, str) else str(value).lower()
                 return f"{next(self.place.fields(path))}: {shown}"
-        return self.place.resource.stop
+        return self.place.resource.stop_mark
 
     @property
-    def completed(self) -> Self:
+    def with_operator_additions(self) -> Self:
         """This set with the containers and defaults that its operator is known to add."""
         if not self.place.is_compared:
             return self
@@ -98,13 +98,15 @@ class PodSet(Record):
         """The pods' labels, including those that mark roles such as Elasticsearch's "master"."""
         place = self.place
         roles = self.place.rules.roles
-        labels = roles.labels(place.value(place.scalar(Scalar.ROLES))) if roles else {}
+        labels = roles.labels(place.value(place.path_of_scalar(Scalar.ROLES))) if roles else {}
         return {**self.labels, **labels}
 
     @property
     def template(self) -> PodTemplate:
         metadata = ObjectMeta(labels=self.all_labels)
-        return PodTemplate(metadata=metadata, spec=convert(self.completed.spec, PodSpec))
+        return PodTemplate(
+            metadata=metadata, spec=convert(self.with_operator_additions.spec, PodSpec)
+        )
 
     def unknown_labels(self) -> Iterator[str]:
         """Yield the label keys that the pods' hard rules select, but that were not derived.
@@ -125,7 +127,7 @@ class PodSet(Record):
                 keys = (*selector.match_labels, *expression_keys)
                 yield from (key for key in keys if key not in known_keys)
 
-    def has(self, name: str, labels: Mapping[str, str]) -> bool:
+    def contains_pod(self, name: str, labels: Mapping[str, str]) -> bool:
         """Return whether the resource's pod with this name and these labels belongs to this set."""
         rules = self.place.rules
         if rules.other_label in labels:
@@ -174,7 +176,7 @@ class PodSet(Record):
         known = (*stated, *additions.sidecars, *(helper.name for helper in additions.helpers))
         return name in known and name != place.rules.container
 
-    def translate(self, path: FieldPath) -> Iterator[ResourceField]:
+    def fields_for_pod_path(self, path: FieldPath) -> Iterator[ResourceField]:
         """Yield the resource's fields that may set a field of the pod spec, the likeliest first.
 
         For a CloudNativePG Cluster, the `path` ("tolerations",) gives `spec.affinity.tolerations`.
@@ -182,7 +184,7 @@ class PodSet(Record):
         # The fields that have the same form as in a pod spec. They come first if they override the
         # resource's other fields, and otherwise last.
         embedded = list(self.fields(POD_SPEC, path))
-        if path[0] in COPIED:
+        if path[0] in STANDALONE_POD_FIELDS:
             embedded = [*self.fields(str(path[0]), path[1:]), *embedded]
         if self.place.rules.pod_spec_overrides:
             yield from (field for field in embedded if field.is_stated)
@@ -224,7 +226,7 @@ def _amount_fields(place: ResourcePart, rest: FieldPath) -> Iterator[ResourceFie
     for path, name in reversed(list(place.rules.amounts.items())):
         if any(str(segment).startswith(name) for segment in rest):
             yield from place.fields(path)
-    if device_of(place).keys() & set(rest):
+    if device_limits(place).keys() & set(rest):
         yield from place.fields(f"{place.rules.device}.quantity")
 
 
@@ -256,15 +258,15 @@ def pod_set(
     top = parents[0] if parents else place
 
     # An embedded pod spec is either the base for the other fields, or a patch on top of them.
-    copied = ((name, source.setting(name)) for source in sources for name in COPIED)
+    copied = ((name, source.setting(name)) for source in sources for name in STANDALONE_POD_FIELDS)
     embedded = place.setting(POD_SPEC, {}) | {name: value for name, value in copied if value}
-    spec = placement_in(sources, {} if rules.pod_spec_overrides else embedded)
+    spec = with_placement_of(sources, {} if rules.pod_spec_overrides else embedded)
     resources = stated_resources(place, (*parents, *defaults))
     if rules.empty_resources_count and place.setting(RESOURCES) is not None:
         rules = replace(rules, default_resources={})
     spec = _with_resources(spec, rules, resources)
     if rules.pod_spec_overrides:
-        spec = patched(spec, embedded)
+        spec = strategic_merge(spec, embedded)
 
     # The steps of a Tekton TaskRun count only if it has no resources for the pod as a whole.
     steps = [] if resources else _step_containers(resource, rules)
@@ -286,8 +288,8 @@ def pod_set(
         replicas=_count_replicas(place),
         labels=labels,
         spec=spec,
-        image=top.value(top.scalar(Scalar.IMAGE), ""),
-        version=top.value(top.scalar(Scalar.VERSION), ""),
+        image=top.value(top.path_of_scalar(Scalar.IMAGE), ""),
+        version=top.value(top.path_of_scalar(Scalar.VERSION), ""),
         containers=tuple(reversed(steps)),
     )
 
@@ -299,7 +301,7 @@ def _step_containers(resource: CustomResource, rules: PodRules) -> list[tuple[st
     ]
 
 
-def placement_in(places: Sequence[ResourcePart], spec: dict[str, Any]) -> dict[str, Any]:
+def with_placement_of(places: Sequence[ResourcePart], spec: dict[str, Any]) -> dict[str, Any]:
     """Return `spec` with the placement rules of `places`, such as selectors and affinities.
 
     Tolerations add up. For any other setting, a later place overrides an earlier one.
@@ -337,7 +339,7 @@ def _with_zones(
     """Return the spec with the node affinity and the spread that zone awareness adds."""
     zones = rules.zones
     for _, requirement in zone_requirement(top, rules):
-        spec = with_node_test(spec, requirement)
+        spec = with_node_requirement(spec, requirement)
         if zones and zones.spreads_by and top.value(zones.field) is not None:
             selector = {"matchLabels": {key: labels[key] for key in zones.spreads_by}}
             spec = _with_spread(spec, requirement["key"], selector)
@@ -357,7 +359,7 @@ def _with_spread(spec: dict[str, Any], key: str, selector: dict[str, Any]) -> di
     return {**spec, SPREAD: [*others, completed]}
 
 
-def with_node_test(spec: dict[str, Any], requirement: dict[str, Any]) -> dict[str, Any]:
+def with_node_requirement(spec: dict[str, Any], requirement: dict[str, Any]) -> dict[str, Any]:
     """Return the spec with a requirement added to each term of its required node affinity."""
     terms = value_at(spec, NODE_TERMS) or [{}]
     return with_value(
@@ -382,13 +384,13 @@ def _count_replicas(place: ResourcePart) -> int:
     rules = place.rules
     if any(place.value(path) == value for path, value in (*rules.idle, *rules.suspended)):
         return 0
-    if place.resource.stop:
+    if place.resource.stop_mark:
         return 0
     count = place.setting(REPLICAS, rules.replicas.get(place.field, 1))
     count = min(count, place.value(rules.at_most, count))
     count = max(count, 0, *(_read_number(place, minimum) for minimum in rules.at_least))
-    factor = place.value(rules.times, 1) * (2 if place.value(rules.doubled_by) else 1)
-    factor = min(factor, place.value(rules.times_at_most, factor))
+    factor = place.value(rules.multiplied_by, 1) * (2 if place.value(rules.doubled_by) else 1)
+    factor = min(factor, place.value(rules.multiplier_at_most, factor))
     return int(max(count * factor, 0))
 
 
@@ -448,7 +450,7 @@ def with_value(document: dict[str, Any], path: str, value: Any) -> dict[str, Any
     return result
 
 
-def main_index(containers: list[dict[str, Any]], rules: PodRules) -> int:
+def main_container_index(containers: list[dict[str, Any]], rules: PodRules) -> int:
     """Return the position of the main container, such as "postgres"; 0 if none has its name."""
     for index, container in enumerate(containers):
         if container.get("name") == rules.container:
@@ -463,7 +465,7 @@ def _with_resources(spec: dict[str, Any], rules: PodRules, stated: Any) -> dict[
     names = (container.get("name") for container in containers)
     if not containers or (needs_main and rules.container not in names):
         containers.insert(0, {"name": rules.container or "main"})
-    index = main_index(containers, rules)
+    index = main_container_index(containers, rules)
     merged = _merge_resources(containers[index].get(RESOURCES, {}), stated)
     resources = merged if any(merged.values()) else rules.default_resources
     containers[index] = {**containers[index], RESOURCES: resources}

@@ -19,8 +19,8 @@ from kschedx.model.cluster.operated.pod_requests import default_machine_requests
 from kschedx.model.cluster.operated.pod_sets import (
     REQUIRED,
     PodSet,
-    placement_in,
     pod_set,
+    with_placement_of,
     without_implied_requests,
 )
 from kschedx.model.ecosystem.operators import (
@@ -28,7 +28,7 @@ from kschedx.model.ecosystem.operators import (
     WORKFLOW_CALLS,
     WORKFLOW_CONTAINERS,
     WORKFLOW_DEFAULTS,
-    WORKFLOW_UNREAD,
+    WORKFLOW_UNMODELLED,
 )
 from kschedx.model.ecosystem.owner_kind import CONTAINERS, RESOURCES, SELECTOR, TOLERATIONS
 from kschedx.model.snapshot.custom_resources import CustomResource, value_at
@@ -62,10 +62,10 @@ Stages = Iterator[RunStage | str]
 def _workflow_stages(resource: CustomResource) -> Stages:
     """Yield a stage for each template with a pod that is reached from the entrypoint or onExit."""
     # The workflow is the parent of the templates: the spec, or a CronWorkflow's `workflowSpec`.
-    (workflow,) = places_in(resource, resource.known.parts[0].rpartition(".")[0])
+    (workflow,) = places_in(resource, resource.owner_kind.parts[0].rpartition(".")[0])
     if workflow.below("workflowTemplateRef"):
         yield "its templates are in a WorkflowTemplate, which kschedx does not read"
-    elif unread := _first_set_field(workflow, (*WORKFLOW_UNREAD, *WORKFLOW_DEFAULTS)):
+    elif unread := _first_set_field(workflow, (*WORKFLOW_UNMODELLED, *WORKFLOW_DEFAULTS)):
         yield f"its field {unread} is not modelled"
     elif not workflow.below("entrypoint"):
         yield "it names no entrypoint"
@@ -93,7 +93,7 @@ def _reached_stages(workflow: ResourcePart) -> Stages:
         seen.add(key)
         if place is None:
             yield f"it has no template {name}" if name else "it has no template"
-        elif unread := _first_set_field(place, (*WORKFLOW_UNREAD, "containerSet")):
+        elif unread := _first_set_field(place, (*WORKFLOW_UNMODELLED, "containerSet")):
             yield f"the field {unread} of template {name} is not modelled"
         elif has_pod:
             yield _template_stage(place, templates.get(caller), workflow, conditional=conditional)
@@ -137,7 +137,7 @@ def _template_stage(
     # template, or else from the Workflow. The caller does not pass on its priority class.
     spec: dict[str, Any] = {}
     for source in reversed((place, *inherited)):
-        rules = placement_in([source], {})
+        rules = with_placement_of([source], {})
         if source.below("affinity") is not None:  # even an empty affinity overrides
             rules.setdefault("affinity", {})
         if source is caller:
@@ -213,7 +213,7 @@ def _patched_jobs(patch: ResourcePart) -> tuple[ResourcePart, ...]:
     return (patch,) if patch.key else tuple(patch.places_below("targetJobs[]"))
 
 
-def overcommitted_machine(sets: Sequence[PodSet]) -> RunStage | None:
+def stage_of_machine_without_requests(sets: Sequence[PodSet]) -> RunStage | None:
     """Return a stage for a KubeVirt VirtualMachine that states no requests; else None.
 
     KubeVirt then derives the requests from the machine's CPUs and guest memory, by cluster-wide
@@ -233,7 +233,7 @@ def overcommitted_machine(sets: Sequence[PodSet]) -> RunStage | None:
     return None
 
 
-STAGES: Final[Mapping[tuple[str, str], Callable[[CustomResource], Stages]]] = {
+STAGES_BY_KIND: Final[Mapping[tuple[str, str], Callable[[CustomResource], Stages]]] = {
     ("argoproj.io", "Workflow"): _workflow_stages,
     ("argoproj.io", "CronWorkflow"): _workflow_stages,
     ("trainer.kubeflow.org", "TrainJob"): _train_job_stages,

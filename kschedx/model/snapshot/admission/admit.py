@@ -110,7 +110,7 @@ class Admission(Record, dict=True):
 
     def claim(self, claim: PersistentVolumeClaim) -> PersistentVolumeClaim:
         """Return a new claim with the default StorageClass filled in, if it sets no class."""
-        if not claim.takes_default or not self._default_class:
+        if not claim.uses_default_class or not self._default_class:
             return claim
         return replace(claim, spec=replace(claim.spec, storage_class_name=self._default_class))
 

@@ -3,7 +3,7 @@
 To predict the next apply, kschedx must know who owns each field: an apply removes the fields that
 the previous apply set and the new manifest omits. A live cluster shows the owners in labels,
 annotations and managedFields. A file from `kschedx snapshot` has the single annotation
-`FIELD_OWNERS` instead, with the paths of the saved fields.
+`FIELD_OWNERS_ANNOTATION` instead, with the paths of the saved fields.
 
 Throughout, `item` is a typed object, which has only the fields that kschedx reads, and `original`
 is the same object as plain JSON values with all its fields, or None if those are not known.
@@ -21,19 +21,19 @@ from kschedx.model.api.schema import schema_of
 from kschedx.model.ecosystem.deploy_tools import (
     DEPLOY_TOOLS,
     EKS_MANAGER,
-    UNKNOWN,
+    UNKNOWN_TOOL,
     DeployTool,
     deploy_tool_of,
     saved_options,
 )
-from kschedx.model.snapshot.admission.field_sets import Fields, fields_of, union, within
-from kschedx.model.snapshot.kinds import APPLIED, BY_NAME, MERGED
+from kschedx.model.snapshot.admission.field_sets import Fields, fields_of, paths_present_in, union
+from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS, BY_NAME, OTHER_APPLIED_KINDS
 from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation, with_annotation
 
 LAST_APPLIED: Final = "kubectl.kubernetes.io/last-applied-configuration"
-FIELD_OWNERS: Final = "kschedx.io/field-owners"
+FIELD_OWNERS_ANNOTATION: Final = "kschedx.io/field-owners"
 """The annotation in which a snapshot file stores an object's `FieldOwners` as JSON."""
-CLIENT_SIDE: Final = "kubectl-client-side-apply"
+CLIENT_SIDE_MANAGER: Final = "kubectl-client-side-apply"
 """The field manager of `kubectl apply` without --server-side."""
 
 
@@ -64,7 +64,7 @@ class FieldOwners(Struct, frozen=True):
 
     @property
     def deploy_tool(self) -> DeployTool:
-        return next((tool for tool in DEPLOY_TOOLS if tool.code == self.by), UNKNOWN)
+        return next((tool for tool in DEPLOY_TOOLS if tool.code == self.by), UNKNOWN_TOOL)
 
 
 class _ManagerEntry(Struct, frozen=True):
@@ -84,7 +84,7 @@ class _ManagerEntry(Struct, frozen=True):
 
 def field_owners(item: Object, snapshot: Snapshot) -> FieldOwners:
     """Return the owners of the object's fields, as far as the snapshot shows them."""
-    return owners_in(item, snapshot.original(item))
+    return field_owners_in(item, snapshot.original(item))
 
 
 def deployer_of(item: Object, snapshot: Snapshot) -> FieldOwners:
@@ -96,7 +96,7 @@ def deployer_of(item: Object, snapshot: Snapshot) -> FieldOwners:
 
 
 def _detect_deploy_tool(item: Object, original: dict[str, Any] | None) -> FieldOwners:
-    if original is None and FIELD_OWNERS in item.metadata.annotations:
+    if original is None and FIELD_OWNERS_ANNOTATION in item.metadata.annotations:
         return saved_owners(item)
     managers = {entry.manager for entry in _entries(original or {}) if entry.spec}
     deploy_tool = deploy_tool_of(item, managers)
@@ -111,13 +111,13 @@ def fields_by_manager(original: dict[str, Any]) -> dict[str, Fields]:
     return by_manager
 
 
-def applier_of(original: dict[str, Any] | None) -> str:
+def server_side_manager_of(original: dict[str, Any] | None) -> str:
     """Return the manager that has applied an object's selector server-side; empty if none has."""
     applies = (entry for entry in _entries(original or {}) if entry.operation == "Apply")
     return next((entry.manager for entry in applies if "f:selector" in entry.spec), "")
 
 
-def owners_in(item: Object, original: dict[str, Any] | None) -> FieldOwners:
+def field_owners_in(item: Object, original: dict[str, Any] | None) -> FieldOwners:
     """Return the owners of the fields in an object's spec.
 
     The fields of the last apply come from the first of these sources that exists: the managedFields
@@ -125,7 +125,7 @@ def owners_in(item: Object, original: dict[str, Any] | None) -> FieldOwners:
     a tool such as Helm.
     """
     owners = _detect_deploy_tool(item, original)
-    if original is None and FIELD_OWNERS in item.metadata.annotations:
+    if original is None and FIELD_OWNERS_ANNOTATION in item.metadata.annotations:
         return owners  # The snapshot file has the complete answer.
     tool = owners.deploy_tool
     entries = [(entry, spec) for entry in _entries(original or {}) if (spec := entry.spec)]
@@ -144,7 +144,7 @@ def owners_in(item: Object, original: dict[str, Any] | None) -> FieldOwners:
     # so the client-side manager does not count as another owner.
     rivals = entries
     if not tool.keeps_releases and LAST_APPLIED in item.metadata.annotations:
-        rivals = [(entry, spec) for entry, spec in entries if entry.manager != CLIENT_SIDE]
+        rivals = [(entry, spec) for entry, spec in entries if entry.manager != CLIENT_SIDE_MANAGER]
 
     if applies and not (tool.keeps_releases and _last_write_was_update(original, tool)):
         # Of several applies, prefer the one that owns the selector.
@@ -166,7 +166,7 @@ def _server_side_applies(
     item: Object, entries: Iterable[tuple[_ManagerEntry, Fields]]
 ) -> list[tuple[_ManagerEntry, Fields]]:
     """Return the entries of server-side applies. For a workload, they must own template fields."""
-    is_workload = isinstance(item, APPLIED)
+    is_workload = isinstance(item, APPLIED_WORKLOADS)
     return [
         (entry, spec)
         for entry, spec in entries
@@ -181,7 +181,7 @@ def _kubectl_went_server_side(entries: Iterable[tuple[_ManagerEntry, Fields]]) -
     """
     applies: list[tuple[str, bool]] = []
     for entry, spec in entries:
-        is_client_side = entry.manager == CLIENT_SIDE
+        is_client_side = entry.manager == CLIENT_SIDE_MANAGER
         is_server_side = entry.manager == "kubectl" and entry.operation == "Apply"
         if is_client_side or (is_server_side and "f:selector" in spec):
             applies.append((entry.time or "", is_client_side))
@@ -228,8 +228,8 @@ def _last_applied_fields(item: Object) -> Fields | None:
 
 
 def saved_owners(item: Object) -> FieldOwners:
-    """Return the owners in the object's `FIELD_OWNERS` annotation; empty ones if it has none."""
-    owners = decode_annotation(item, FIELD_OWNERS, FieldOwners) or FieldOwners()
+    """Return the owners in the object's `FIELD_OWNERS_ANNOTATION`; empty ones if it has none."""
+    owners = decode_annotation(item, FIELD_OWNERS_ANNOTATION, FieldOwners) or FieldOwners()
     # The union of a single set brings its keys into canonical form.
     owned = None if owners.own is None else union([owners.own])
     return replace(owners, by=owners.deploy_tool.code, own=owned, others=union([owners.others]))
@@ -242,7 +242,7 @@ def with_field_owners(saved: Snapshot, source: Snapshot) -> Snapshot:
     was made from, which still shows the owners.
     """
     annotated: list[Object] = []
-    for kind in (*APPLIED, *MERGED):
+    for kind in (*APPLIED_WORKLOADS, *OTHER_APPLIED_KINDS):
         for key, item in saved.all(kind).items():
             with_owners = _annotate(item, source.all(kind)[key], source)
             if with_owners is not item:
@@ -262,12 +262,14 @@ def _annotate(saved: Object, item: Object, source: Snapshot) -> Object:
     if owners == FieldOwners():
         return saved
     spec = as_document(saved).get("spec")
-    if isinstance(item, MERGED):  # For claims and Services, only the spec's top level matters.
+    if isinstance(
+        item, OTHER_APPLIED_KINDS
+    ):  # For claims and Services, only the spec's top level matters.
         spec = dict.fromkeys(spec or ())
     # Keep only the paths of fields that the file has.
-    owned = None if owners.own is None else within(owners.own, spec)
-    owners = replace(owners, own=owned, others=within(owners.others, spec))
-    return with_annotation(saved, FIELD_OWNERS, owners)
+    owned = None if owners.own is None else paths_present_in(owners.own, spec)
+    owners = replace(owners, own=owned, others=paths_present_in(owners.others, spec))
+    return with_annotation(saved, FIELD_OWNERS_ANNOTATION, owners)
 
 
 def with_deploy_tool(redacted: Object, item: Object, source: Snapshot) -> Object:
@@ -280,12 +282,16 @@ def with_deploy_tool(redacted: Object, item: Object, source: Snapshot) -> Object
     except RecursionError:
         return redacted
     tool = FieldOwners(owners.by, eks_add_on=owners.eks_add_on)
-    return redacted if tool == FieldOwners() else with_annotation(redacted, FIELD_OWNERS, tool)
+    return (
+        redacted
+        if tool == FieldOwners()
+        else with_annotation(redacted, FIELD_OWNERS_ANNOTATION, tool)
+    )
 
 
 def deploy_tool_annotations() -> Iterator[str]:
     """Yield the key and every value of the annotation that `with_deploy_tool` can write."""
-    yield FIELD_OWNERS
-    for tool in (*DEPLOY_TOOLS, UNKNOWN):
+    yield FIELD_OWNERS_ANNOTATION
+    for tool in (*DEPLOY_TOOLS, UNKNOWN_TOOL):
         for eks_add_on in (False, True):
             yield msgspec.json.encode(FieldOwners(tool.code, eks_add_on=eks_add_on)).decode()

@@ -21,7 +21,7 @@ Fields = dict[str, Any]
 ITSELF: Final = "."
 
 
-def identity(item: Any, names: Iterable[str]) -> tuple[str, ...]:
+def merge_key_values(item: Any, names: Iterable[str]) -> tuple[str, ...]:
     """Return the values of a list item's merge keys, which are the fields in `names`."""
     if not isinstance(item, dict):
         return (str(item),)
@@ -39,7 +39,7 @@ def fields_of(value: Any, schema: Schema) -> Fields:
     fields = {}
     for item in value:
         if isinstance(item, dict):
-            merge_keys = dict(zip(schema.keys, identity(item, schema.keys), strict=True))
+            merge_keys = dict(zip(schema.keys, merge_key_values(item, schema.keys), strict=True))
             fields[_format_item_key(merge_keys)] = {ITSELF: {}, **fields_of(item, schema.item)}
     return fields
 
@@ -69,7 +69,7 @@ def _parse_item_key(key: str) -> dict[str, Any] | None:
     return None
 
 
-def covers(fields: Fields, path: Iterable[str], schema: Schema) -> bool:
+def covers_path(fields: Fields, path: Iterable[str], schema: Schema) -> bool:
     """Return whether the set has the field at `path`, or an enclosing value that is owned whole.
 
     A list item in the path is its first merge key in brackets: ("containers", "[app]", "image").
@@ -97,11 +97,11 @@ def _key_of_list_item(fields: Fields, step: str, merge_key: str) -> str:
     return key_by_step.get(step, "")
 
 
-def within(fields: Fields, value: Any) -> Fields:
+def paths_present_in(fields: Fields, value: Any) -> Fields:
     """Return the field paths in `fields` that exist in `value`."""
     present = {
-        key: within(fields[key], child)
-        for key, child, _ in paired_parts(fields, value)
+        key: paths_present_in(fields[key], child)
+        for key, child, _ in paired_children(fields, value)
         if key in fields
     }
     return {ITSELF: {}, **present} if ITSELF in fields else present
@@ -128,7 +128,7 @@ def without_values(fields: Fields, value: Any, values: Mapping[str, Any]) -> Fie
     return kept
 
 
-def paired_parts(fields: Fields, value: Any, twin: Any = None) -> Iterator[tuple[str, Any, Any]]:
+def paired_children(fields: Fields, value: Any, twin: Any = None) -> Iterator[tuple[str, Any, Any]]:
     """Pair each field or list item of `value` with its counterpart in another value, `twin`.
 
     Yield (managedFields key, child of `value`, child of `twin`). The third element is None if
@@ -143,9 +143,9 @@ def paired_parts(fields: Fields, value: Any, twin: Any = None) -> Iterator[tuple
         parsed = {key: item for key in fields if (item := _parse_item_key(key)) is not None}
         # All items of a list have the same merge keys, so take their names from the first.
         key_names = tuple(next(iter(parsed.values()), ()))
-        key_by_id = {identity(item, key_names): key for key, item in parsed.items()}
+        key_by_id = {merge_key_values(item, key_names): key for key, item in parsed.items()}
         twin_items = twin if isinstance(twin, list) else []
-        twin_by_id = {identity(item, key_names): item for item in twin_items}
+        twin_by_id = {merge_key_values(item, key_names): item for item in twin_items}
         for item in value:
-            item_id = identity(item, key_names)
+            item_id = merge_key_values(item, key_names)
             yield key_by_id.get(item_id, ""), item, twin_by_id.get(item_id)

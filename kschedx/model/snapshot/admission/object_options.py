@@ -31,7 +31,7 @@ class ObjectOptions(Record):
         for option in filter(None, options):
             if MANIFEST in option.places and _has_option(self.manifest, option):
                 return True
-            if LIVE in option.places and self.is_live(option):
+            if LIVE in option.places and self.is_on_live_object(option):
                 return True
         return False
 
@@ -48,7 +48,7 @@ class ObjectOptions(Record):
                     return True
         return False
 
-    def is_live(self, option: ToolOption) -> bool:
+    def is_on_live_object(self, option: ToolOption) -> bool:
         """Return whether the object in the cluster has an option."""
         stored = self.stored
         last = self.last

@@ -32,8 +32,8 @@ Traits = frozenset[tuple[str, str]]
 The place is "" for the pod itself, or a container's path such as "/containers/0".
 """
 
-ENFORCE: Final = "pod-security.kubernetes.io/enforce"
-TRAITS: Final = "kschedx.io/security"
+ENFORCE_LABEL: Final = "pod-security.kubernetes.io/enforce"
+TRAITS_ANNOTATION: Final = "kschedx.io/security"
 """The annotation with the traits of a manifest, or of a workload in a snapshot file."""
 _TEMPLATE_PATHS: Final = {
     CronJob: "spec.jobTemplate.spec.template",
@@ -217,14 +217,14 @@ class SecurityLevel(Record):
         """Return the level of a namespace; None if it is not known to forbid anything."""
         item = snapshot.get(Namespace, namespace)
         labels = item.metadata.labels if item is not None else {}
-        if labels.get(ENFORCE) not in ("baseline", "restricted"):
+        if labels.get(ENFORCE_LABEL) not in ("baseline", "restricted"):
             return None
         # A second label may pin the version. Otherwise the server's own version applies.
-        pinned = re.fullmatch(r"v1\.(\d{1,9})", labels.get(f"{ENFORCE}-version", ""))
+        pinned = re.fullmatch(r"v1\.(\d{1,9})", labels.get(f"{ENFORCE_LABEL}-version", ""))
         wanted_minor = int(pinned[1]) if pinned else _END
-        return cls(labels[ENFORCE], min(wanted_minor, server.minor))
+        return cls(labels[ENFORCE_LABEL], min(wanted_minor, server.minor))
 
-    def violated_by(self, traits: Traits) -> list[SecurityRule]:
+    def rules_violated_by(self, traits: Traits) -> list[SecurityRule]:
         """Return the rules of this level that a pod with these traits breaks."""
         codes = {code for code, _ in traits}
         violated = []
@@ -334,7 +334,7 @@ def _flatten(value: Any, prefix: str) -> Iterator[tuple[str, str]]:
 
 def traits_of(item: Object, snapshot: Snapshot) -> Traits | None:
     """Return the traits of the pods that an object creates; None if they are not known."""
-    annotation = item.metadata.annotations.get(TRAITS)
+    annotation = item.metadata.annotations.get(TRAITS_ANNOTATION)
     if annotation is None:
         return traits_in(item, snapshot.original(item))
     # The annotation looks like "host-namespace=,privileged=/containers/0".
@@ -355,7 +355,7 @@ def with_traits(item: T, traits: Iterable[tuple[str, str]] | None) -> T:
     """Return the object with its traits in an annotation, if they are known."""
     if traits is None:
         return item
-    return with_annotation(item, TRAITS, ",".join(sorted(map("=".join, traits))))
+    return with_annotation(item, TRAITS_ANNOTATION, ",".join(sorted(map("=".join, traits))))
 
 
 def violations_in(message: str) -> str:

@@ -15,9 +15,9 @@ from kschedx.model.api.schema import Value
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.snapshot.admission.requirements import (
     RequiredObject,
+    config_map_keys_in_env,
     items_at,
     mounts_in,
-    variables_in,
 )
 from kschedx.model.snapshot.custom_resources import value_at
 
@@ -82,7 +82,9 @@ def pod_setup_in(item: Object, spec: Value, mounted: Collection[str] | None) -> 
         medium = value_at(volume, "emptyDir.medium")
         if medium and name in mounted_volumes:
             media.append((name, str(medium)))
-    return PodSetup(mounts, tuple(media), variables_in(spec), _host_name_lengths(item, spec))
+    return PodSetup(
+        mounts, tuple(media), config_map_keys_in_env(spec), _host_name_lengths(item, spec)
+    )
 
 
 def _mounts(spec: Value, *, is_whole: bool) -> Iterator[Mount]:

@@ -19,7 +19,7 @@ from kschedx.model.snapshot.admission.pod_security import template_in
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation
 
-REQUIRES: Final = "kschedx.io/requires"
+REQUIRES_ANNOTATION: Final = "kschedx.io/requires"
 """The annotation with the requirements of a manifest, or of a workload in a snapshot file."""
 CONFIG_KINDS: Final = ("ConfigMap", "Secret")
 DATA_FIELDS: Final = ("data", "stringData", "binaryData")
@@ -52,7 +52,7 @@ class RequiredObject(Struct, frozen=True):
         return self.is_for_images or self.may_be_replaced
 
     @property
-    def whole(self) -> "RequiredObject":
+    def without_key(self) -> "RequiredObject":
         """A requirement for the same ConfigMap or Secret, but for no particular key."""
         return RequiredObject(self.kind, self.name)
 
@@ -61,7 +61,7 @@ class RequiredObject(Struct, frozen=True):
         return f"the key {self.key} of {name}" if self.key else name
 
 
-def keys_in(document: Any) -> list[str]:
+def data_keys_in(document: Any) -> list[str]:
     """Return the keys of a ConfigMap or a Secret."""
     sections = (value_at(document, name) for name in DATA_FIELDS)
     return [str(key) for data in sections if isinstance(data, dict) for key in data]
@@ -69,7 +69,7 @@ def keys_in(document: Any) -> list[str]:
 
 def binary_keys_in(document: Any) -> frozenset[str]:
     """Return the keys in a ConfigMap's binaryData. A volume can use them, but a variable cannot."""
-    return frozenset(keys_in({"data": value_at(document, "binaryData")}))
+    return frozenset(data_keys_in({"data": value_at(document, "binaryData")}))
 
 
 def requirements_in(
@@ -103,7 +103,7 @@ def requirements_in(
     return tuple(dict.fromkeys(required))
 
 
-def variables_in(spec: Any) -> tuple[RequiredObject, ...]:
+def config_map_keys_in_env(spec: Any) -> tuple[RequiredObject, ...]:
     """Return the keys of ConfigMaps that the environment variables of a pod spec require."""
     return tuple(
         RequiredObject("ConfigMap", str(reference.get("name")), str(reference["key"]))
@@ -150,6 +150,6 @@ def items_at(value: Any, path: str) -> list[Value]:
 
 def requirements_of(item: Object, snapshot: Snapshot) -> tuple[RequiredObject, ...] | None:
     """Return what the pods of an object require; None if that is not known."""
-    if REQUIRES in item.metadata.annotations:
-        return decode_annotation(item, REQUIRES, tuple[RequiredObject, ...])
+    if REQUIRES_ANNOTATION in item.metadata.annotations:
+        return decode_annotation(item, REQUIRES_ANNOTATION, tuple[RequiredObject, ...])
     return requirements_in(item, snapshot.original(item))

@@ -17,7 +17,7 @@ from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.files.convert import WrongTypeError, convert
 from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation
 
-START: Final = "kschedx.io/start"
+START_ANNOTATION: Final = "kschedx.io/start"
 """The annotation in which kschedx keeps `StartSettings` as JSON.
 
 It is put on manifests, on the templates of simulated writes, and on workloads in snapshot files.
@@ -95,7 +95,7 @@ class StartSettings(Struct, frozen=True):
     """The mounts, variables and host name. This is derived, and is not a field of a pod spec."""
 
     @property
-    def saved(self) -> Self:
+    def without_setup(self) -> Self:
         """These settings without `setup`, which a snapshot file does not keep."""
         return replace(self, setup=_NO_SETUP)
 
@@ -106,7 +106,7 @@ class StartSettings(Struct, frozen=True):
         return max((probe.initial_delay_seconds for probe in probes), default=0)
 
     @property
-    def stated(self) -> set[object]:
+    def stated_settings(self) -> set[object]:
         """The probes, security contexts, OS and readiness gates that are set, as one set.
 
         A manifest adds no setting to a stored template if its set is a subset of the template's.
@@ -147,6 +147,6 @@ def start_settings_in(
 
 def start_settings_of(item: Object, snapshot: Snapshot) -> StartSettings | None:
     """Return the start settings of the pods that an object creates; None if they are not known."""
-    if START in item.metadata.annotations:
-        return decode_annotation(item, START, StartSettings)
+    if START_ANNOTATION in item.metadata.annotations:
+        return decode_annotation(item, START_ANNOTATION, StartSettings)
     return start_settings_in(item, snapshot.original(item))

@@ -24,7 +24,7 @@ from kschedx.model.api.schema import read_generated_table
 from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.workload import PodOwner, Workload
 from kschedx.model.snapshot.admission.pod_security import (
-    TRAITS,
+    TRAITS_ANNOTATION,
     SecurityLevel,
     stated_traits,
     template_in,
@@ -33,30 +33,36 @@ from kschedx.model.snapshot.admission.pod_security import (
     with_traits,
 )
 from kschedx.model.snapshot.admission.requirements import (
-    REQUIRES,
+    REQUIRES_ANNOTATION,
     RequiredObject,
     items_at,
     requirements_in,
     requirements_of,
 )
 from kschedx.model.snapshot.admission.start_settings import (
-    START,
+    START_ANNOTATION,
     start_settings_in,
     start_settings_of,
 )
 from kschedx.model.snapshot.custom_resources import value_at
-from kschedx.model.snapshot.kinds import WITH_ORIGINAL
+from kschedx.model.snapshot.kinds import KINDS_WITH_FULL_TEMPLATE
 from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation, with_annotation
 
 T = TypeVar("T", bound=Object)
 W = TypeVar("W", bound=PodOwner)
-IS_DRAFT: Final = "kschedx.io/draft"
+DRAFT_ANNOTATION: Final = "kschedx.io/draft"
 """Marks a template whose image and references a CI pipeline may still fill in."""
-ACCOUNT: Final = "kschedx.io/service-account"
+ACCOUNT_ANNOTATION: Final = "kschedx.io/service-account"
 """The annotation with the ServiceAccount that the template of a manifest names."""
-REAL_POD: Final = "kschedx.io/real-pod"
+REAL_POD_ANNOTATION: Final = "kschedx.io/real-pod"
 """Marks a template for which a server-side dry run has returned the actual pod."""
-OF_WRITTEN_TEMPLATES: Final = (START, REQUIRES, ACCOUNT, IS_DRAFT, REAL_POD)
+ADDED_TEMPLATE_ANNOTATIONS: Final = (
+    START_ANNOTATION,
+    REQUIRES_ANNOTATION,
+    ACCOUNT_ANNOTATION,
+    DRAFT_ANNOTATION,
+    REAL_POD_ANNOTATION,
+)
 """The annotations that kschedx adds to the pod template of a simulated write."""
 _UNKNOWN_PATHS_ANNOTATION: Final = "kschedx.io/unknown-fields"
 """The annotation that names the unknown fields of a manifest. It is not saved."""
@@ -64,7 +70,7 @@ _UNKNOWN_HASH_ANNOTATION: Final = "kschedx.io/unknown-values"
 """The annotation with a hash of the unknown fields, so that a change of their values shows."""
 
 
-def account_in(item: Object, whole: Any) -> str | None:
+def service_account_in(item: Object, whole: Any) -> str | None:
     """Return the ServiceAccount of an object's pods; None if it has no pod template."""
     spec = value_at(template_in(item, whole), "spec")
     name = value_at(spec, "serviceAccountName") or value_at(spec, "serviceAccount")
@@ -88,12 +94,12 @@ def with_unread_fields(item: T, whole: Any, mounted: list[str] | None = None) ->
     although `whole` may have no mount for them.
     """
     item = with_traits(item, traits_in(item, whole))
-    if (account := account_in(item, whole)) is not None:
-        item = with_annotation(item, ACCOUNT, account)
+    if (account := service_account_in(item, whole)) is not None:
+        item = with_annotation(item, ACCOUNT_ANNOTATION, account)
     if (required := requirements_in(item, whole, mounted or ())) is not None:
-        item = with_annotation(item, REQUIRES, required)
+        item = with_annotation(item, REQUIRES_ANNOTATION, required)
     if (settings := start_settings_in(item, whole, mounted)) is not None:
-        item = with_annotation(item, START, settings)
+        item = with_annotation(item, START_ANNOTATION, settings)
     return item
 
 
@@ -101,9 +107,9 @@ def with_unread_fields_of(item: T, source: Object, cluster: Snapshot) -> T:
     """Annotate `item` with the unread fields of `source`, whose pod template it shares."""
     item = with_traits(item, traits_of(source, cluster))
     annotations = {
-        ACCOUNT: account_of(source, cluster),
-        REQUIRES: requirements_of(source, cluster),
-        START: start_settings_of(source, cluster),
+        ACCOUNT_ANNOTATION: service_account_of(source, cluster),
+        REQUIRES_ANNOTATION: requirements_of(source, cluster),
+        START_ANNOTATION: start_settings_of(source, cluster),
     }
     for key, value in annotations.items():
         if value is not None:
@@ -115,16 +121,16 @@ def with_start_in_template(item: W, cluster: Snapshot, *, is_draft: bool) -> W:
     """Copy what a workload's pods need to start into annotations of its pod template.
 
     That way, each revision has its own start settings, requirements and ServiceAccount. With
-    `is_draft`, the template is also marked with `IS_DRAFT`. A workload that does not make all its
-    pods from one template is returned unchanged.
+    `is_draft`, the template is also marked with `DRAFT_ANNOTATION`. A workload that does not make
+    all its pods from one template is returned unchanged.
     """
     if isinstance(item, Workload) and (len(item.templates) != 1 or item.members or item.named_pods):
         return item
     annotations = {
-        START: start_settings_of(item, cluster),
-        REQUIRES: requirements_of(item, cluster),
-        ACCOUNT: account_of(item, cluster),
-        IS_DRAFT: "true" if is_draft else None,
+        START_ANNOTATION: start_settings_of(item, cluster),
+        REQUIRES_ANNOTATION: requirements_of(item, cluster),
+        ACCOUNT_ANNOTATION: service_account_of(item, cluster),
+        DRAFT_ANNOTATION: "true" if is_draft else None,
     }
     # `with_annotation` takes an Object, and a template is not one.
     holder = Object(metadata=item.template.metadata)
@@ -134,14 +140,16 @@ def with_start_in_template(item: W, cluster: Snapshot, *, is_draft: bool) -> W:
     return item.with_template(replace(item.template, metadata=holder.metadata))
 
 
-def as_written(template: PodTemplate) -> PodTemplate:
+def without_added_annotations(template: PodTemplate) -> PodTemplate:
     """Return a template as its author wrote it, without the annotations that kschedx has added."""
     annotations = template.metadata.annotations
-    kept = {key: value for key, value in annotations.items() if key not in OF_WRITTEN_TEMPLATES}
+    kept = {
+        key: value for key, value in annotations.items() if key not in ADDED_TEMPLATE_ANNOTATIONS
+    }
     return replace(template, metadata=replace(template.metadata, annotations=kept))
 
 
-def added_to_saved(old: Object, new: Object, cluster: Snapshot) -> str:
+def describe_added_settings(old: Object, new: Object, cluster: Snapshot) -> str:
     """Name the first sort of unread field that `new` has and `old` lacks; empty if there is none.
 
     `old` is a workload from a snapshot file, and `new` is the same workload after a manifest was
@@ -160,25 +168,29 @@ def added_to_saved(old: Object, new: Object, cluster: Snapshot) -> str:
         old_codes = {code for code, _ in old_traits}
         if any(code not in old_codes for code, _ in stated_traits(new_traits)):
             return "security settings"
-    old_account = account_of(old, cluster)
-    new_account = account_of(new, cluster)
+    old_account = service_account_of(old, cluster)
+    new_account = service_account_of(new, cluster)
     if old_account is not None and new_account not in (None, "default", old_account):
         return "serviceAccountName"
     old_settings = start_settings_of(old, cluster)
     new_settings = start_settings_of(new, cluster)
-    if old_settings and new_settings and not new_settings.stated <= old_settings.stated:
+    if (
+        old_settings
+        and new_settings
+        and not new_settings.stated_settings <= old_settings.stated_settings
+    ):
         return "start settings"
     return ""
 
 
-def with_edited_references(item: T, before: Any, after: Any) -> T:
+def with_edited_unread_fields(item: T, before: Any, after: Any) -> T:
     """Update the annotations of a workload from a snapshot file after an edit, such as a patch.
 
     `before` and `after` are the workload as plain JSON values. They have only the saved fields and
     those that the edit sets, so an annotation changes only if the two differ in that respect.
     """
-    if (account := account_in(item, after)) and account != account_in(item, before):
-        item = with_annotation(item, ACCOUNT, account)
+    if (account := service_account_in(item, after)) and account != service_account_in(item, before):
+        item = with_annotation(item, ACCOUNT_ANNOTATION, account)
     item = _with_edited_traits(item, before, after)
 
     mounted = volumes_in(item, before)
@@ -187,16 +199,16 @@ def with_edited_references(item: T, before: Any, after: Any) -> T:
     if new_required != old_required:
         # The file does not say which field had each saved reference, so the edit may have
         # overwritten any of them.
-        saved = decode_annotation(item, REQUIRES, tuple[RequiredObject, ...]) or ()
+        saved = decode_annotation(item, REQUIRES_ANNOTATION, tuple[RequiredObject, ...]) or ()
         doubtful = (
             replace(entry, may_be_replaced=True) for entry in saved if entry not in new_required
         )
-        item = with_annotation(item, REQUIRES, (*new_required, *doubtful))
+        item = with_annotation(item, REQUIRES_ANNOTATION, (*new_required, *doubtful))
 
     old_settings = start_settings_in(item, before, mounted)
     new_settings = start_settings_in(item, after, mounted)
     if new_settings and new_settings != old_settings:
-        item = with_annotation(item, START, new_settings)
+        item = with_annotation(item, START_ANNOTATION, new_settings)
     return item
 
 
@@ -206,7 +218,7 @@ def _with_edited_traits(item: T, before: Any, after: Any) -> T:
     new_traits = traits_in(item, after)
     if old_traits is None or new_traits is None or old_traits == new_traits:
         return item
-    if TRAITS not in item.metadata.annotations:
+    if TRAITS_ANNOTATION not in item.metadata.annotations:
         return item
     saved = traits_of(item, Snapshot()) or frozenset()
     removed = old_traits - new_traits
@@ -214,14 +226,14 @@ def _with_edited_traits(item: T, before: Any, after: Any) -> T:
     return with_traits(item, (saved - removed) | added)
 
 
-def with_saved_fields(saved: Snapshot, source: Snapshot) -> Snapshot:
+def with_unread_fields_saved(saved: Snapshot, source: Snapshot) -> Snapshot:
     """Annotate the workloads and ServiceAccounts in `saved` with their unread fields.
 
     `saved` is the reduced snapshot that will be written to a file, and `source` is the snapshot
     that it was made from.
     """
     annotated: list[Object] = []
-    for kind in WITH_ORIGINAL:
+    for kind in KINDS_WITH_FULL_TEMPLATE:
         for key, item in source.all(kind).items():
             # There are many revisions, such as ReplicaSets. They get only their traits, and only
             # in namespaces that enforce a Pod Security level.
@@ -231,21 +243,25 @@ def with_saved_fields(saved: Snapshot, source: Snapshot) -> Snapshot:
                 continue
             stored = with_traits(saved.all(kind)[key], traits_of(item, source))
             if (required := requirements_of(item, source)) is not None:
-                stored = with_annotation(stored, REQUIRES, required)
-            if account := account_of(item, source):
-                stored = with_annotation(stored, ACCOUNT, account)
+                stored = with_annotation(stored, REQUIRES_ANNOTATION, required)
+            if account := service_account_of(item, source):
+                stored = with_annotation(stored, ACCOUNT_ANNOTATION, account)
             if (settings := start_settings_of(item, source)) is not None:
-                stored = with_annotation(stored, START, settings.saved)
+                stored = with_annotation(stored, START_ANNOTATION, settings.without_setup)
             annotated.append(stored)
     for key, item in source.all(ServiceAccount).items():
         if required := requirements_of(item, source):
-            annotated.append(with_annotation(saved.all(ServiceAccount)[key], REQUIRES, required))
+            annotated.append(
+                with_annotation(saved.all(ServiceAccount)[key], REQUIRES_ANNOTATION, required)
+            )
     return saved.with_objects(annotated)
 
 
-def account_of(item: Object, snapshot: Snapshot) -> str | None:
+def service_account_of(item: Object, snapshot: Snapshot) -> str | None:
     """Return the ServiceAccount of the pods that an object creates; None if it is not known."""
-    return item.metadata.annotations.get(ACCOUNT) or account_in(item, snapshot.original(item))
+    return item.metadata.annotations.get(ACCOUNT_ANNOTATION) or service_account_in(
+        item, snapshot.original(item)
+    )
 
 
 @cache

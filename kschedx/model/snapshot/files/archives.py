@@ -106,7 +106,7 @@ def _read_tar(archive: tarfile.TarFile, name: str, limit: ByteBudget) -> dict[st
         if number >= MAX_FILES:
             raise _too_many_files_error(name)
         if archive_bytes > max_archive_bytes:
-            raise limit.too_large(
+            raise limit.too_large_error(
                 name,
                 needed=archive_bytes // SKIPPED_FACTOR + 1,
                 applied=f"for all files of an archive is {show_bytes(max_archive_bytes)}",
@@ -115,7 +115,7 @@ def _read_tar(archive: tarfile.TarFile, name: str, limit: ByteBudget) -> dict[st
             continue
         read_bytes += member.size
         if read_bytes > limit.max_bytes:
-            raise limit.too_large(name)
+            raise limit.too_large_error(name)
         stream = archive.extractfile(member)
         files[member.name] = stream.read() if stream is not None else b""
     return files
@@ -146,7 +146,7 @@ def _read_zip(content: bytes, name: str, limit: ByteBudget) -> dict[str, bytes]:
                 files[member.filename] = limit.read(stream, name)
             read_bytes += len(files[member.filename])
             if read_bytes > limit.max_bytes:
-                raise limit.too_large(name)
+                raise limit.too_large_error(name)
     return files
 
 

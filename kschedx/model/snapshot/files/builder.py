@@ -31,13 +31,18 @@ from kschedx.model.snapshot import kinds
 from kschedx.model.snapshot.custom_resources import CustomResource, value_at
 from kschedx.model.snapshot.events import with_relevant_events
 from kschedx.model.snapshot.files import tables
-from kschedx.model.snapshot.files.convert import WrongTypeError, convert, with_texts
+from kschedx.model.snapshot.files.convert import WrongTypeError, convert, keep_string_spellings
 from kschedx.model.snapshot.files.limits import ByteBudget
 from kschedx.model.snapshot.files.old_versions import to_current_version
 from kschedx.model.snapshot.kept_originals import KeptOriginals
 from kschedx.model.snapshot.kinds import Kind
-from kschedx.model.snapshot.managed_fields import SUMMARIES
-from kschedx.model.snapshot.other_objects import is_custom, name_of_kind, reduced, without_unrelated
+from kschedx.model.snapshot.managed_fields import MANAGED_FIELDS_SUMMARIZERS
+from kschedx.model.snapshot.other_objects import (
+    is_custom,
+    name_of_kind,
+    reduce_to_other_object,
+    without_unrelated_custom_objects,
+)
 from kschedx.model.snapshot.snapshot import (
     ASKED,
     COMPLETE,
@@ -54,7 +59,7 @@ from kschedx.model.snapshot.snapshot import (
     Snapshot,
     Source,
     T,
-    decoded,
+    decode_original,
     key_of,
 )
 
@@ -102,7 +107,7 @@ class SnapshotBuilder:
         self._annotations: dict[str, str] = {}
         """The annotations that `kschedx snapshot` puts on its List, such as the version."""
         self._kept_originals = KeptOriginals()
-        self._originals = self._kept_originals.by_place
+        self._originals = self._kept_originals.by_key
         self._unread_objects: dict[tuple[str, str, str], Original] = {}
         """The objects of kinds that kschedx has no type for, by (kind, namespace, name)."""
         self._name_counters: dict[tuple[type[Object], str, str], Iterator[int]] = {}
@@ -140,7 +145,9 @@ class SnapshotBuilder:
             "Objects may be missing, so the answer may be wrong"
         )
 
-    def add_other(self, api_version: str, kind: str, value: dict[str, Any], source: Source) -> None:
+    def add_unknown_kind(
+        self, api_version: str, kind: str, value: dict[str, Any], source: Source
+    ) -> None:
         """Add an object of a kind that kschedx has no type for.
 
         Of a custom resource, the metadata and status are kept, because it may own pods and report
@@ -153,7 +160,7 @@ class SnapshotBuilder:
     def _keep_unread(self, kind: str, original: Original) -> None:
         """Keep an object that has no type, so that a manifest can be compared with it."""
         if self.keeps_unread and not self._in_saved_list:
-            metadata = value_at(decoded(original), "metadata")
+            metadata = value_at(decode_original(original), "metadata")
             namespace = str(value_at(metadata, "namespace") or "")
             name = str(value_at(metadata, "name") or "")
             self._unread_objects[kind, namespace, name] = original
@@ -163,7 +170,7 @@ class SnapshotBuilder:
 
         Return False if the kind is not a custom one, or the metadata cannot be read.
         """
-        item = reduced(api_version, kind, value) if is_custom(api_version) else None
+        item = reduce_to_other_object(api_version, kind, value) if is_custom(api_version) else None
         if item is not None:
             self._objects.setdefault(OtherObject, {})[key_of(item)] = item
         return item is not None
@@ -179,7 +186,7 @@ class SnapshotBuilder:
         """Return the namespaces for which a support bundle has a list of this kind."""
         return self._listed_namespaces.get(kind, ())
 
-    def annotate(self, metadata: Any) -> None:
+    def read_list_annotations(self, metadata: Any) -> None:
         """Read the snapshot's annotations, such as its version, from the metadata of a List.
 
         They also show whether kschedx has saved the objects that follow. Pass None to reset that at
@@ -200,7 +207,7 @@ class SnapshotBuilder:
         """
         metadata = item.metadata
         # Of ConfigMaps, only the few with the names in `kind.only` are read.
-        if kind.only and metadata.name not in kind.only:
+        if kind.only_names and metadata.name not in kind.only_names:
             self.skip(kind.name)
             self._keep_unread(
                 kind.name, original if isinstance(original, dict) else bytes(original)
@@ -213,9 +220,9 @@ class SnapshotBuilder:
         metadata = self._with_name_and_namespace(kind, metadata, source)
         if metadata is not item.metadata:
             item = replace(item, metadata=metadata)
-        if kind.type in SUMMARIES and original:
+        if kind.type in MANAGED_FIELDS_SUMMARIZERS and original:
             # Typed objects have no managedFields, so copy what is needed of them.
-            item = SUMMARIES[kind.type](item, original)
+            item = MANAGED_FIELDS_SUMMARIZERS[kind.type](item, original)
         elif isinstance(item, CustomResource) and self.reads_dumps and not self._in_saved_list:
             with suppress(msgspec.DecodeError, RecursionError):  # such as too large a number
                 whole = original if isinstance(original, dict) else msgspec.json.decode(original)
@@ -267,11 +274,11 @@ class SnapshotBuilder:
         self._objects.setdefault(type(item), {})[key] = item
         self._sources[type(item), key] = source
 
-    def was_placed(self, item: Object) -> bool:
+    def has_stated_namespace(self, item: Object) -> bool:
         """Return whether the object's file states its namespace."""
         return (type(item), key_of(item)) not in self._without_namespace
 
-    def place_manifests(self, namespace_of: Callable[[str], str]) -> None:
+    def assign_missing_namespaces(self, namespace_of: Callable[[str], str]) -> None:
         """Move each object whose file states no namespace to `namespace_of(its name)`.
 
         An object stays where it is if that namespace already has one with the same kind and name.
@@ -337,12 +344,12 @@ class SnapshotBuilder:
         """Convert decoded JSON or YAML to an object, and add it to the snapshot.
 
         `version` is its API version, if that may be an old one. With `as_written`, an unquoted
-        value such as 1.10 keeps its spelling in a string field (see `with_texts`).
+        value such as 1.10 keeps its spelling in a string field (see `keep_string_spellings`).
         Raises KschedxError if a value has the wrong type.
         """
         metadata = value.get("metadata") if isinstance(value, dict) else None
         name = metadata.get("name") if isinstance(metadata, dict) else None
-        if kind.only and name not in kind.only:
+        if kind.only_names and name not in kind.only_names:
             self.skip(kind.name)
             if isinstance(metadata, dict):
                 self._keep_unread(kind.name, value)
@@ -351,13 +358,13 @@ class SnapshotBuilder:
             return
         value = to_current_version(version, kind.kind, value)
         if as_written:
-            # Most objects convert without `with_texts`. Objects whose originals are kept always
-            # need it, because an original must have only plain values.
+            # Most objects convert without `keep_string_spellings`. Objects whose originals are kept
+            # always need it, because an original must have only plain values.
             if not self._keeps_whole(kind):
                 with suppress(ValidationError):
                     self.add(kind, msgspec.convert(value, kind.type), source, value)
                     return
-            value = with_texts(value, kind.type)
+            value = keep_string_spellings(value, kind.type)
         try:
             item = convert(value, kind.type)
         except WrongTypeError as error:
@@ -442,7 +449,7 @@ class SnapshotBuilder:
             read_in=self.namespaces(),
         )
         # Custom resources that turn out to own nothing and report nothing count as skipped.
-        snapshot, unrelated = without_unrelated(with_relevant_events(snapshot))
+        snapshot, unrelated = without_unrelated_custom_objects(with_relevant_events(snapshot))
         for item in unrelated:
             group, kind_name, _ = item.identity
             if kinds.kind_of(f"{group}/", kind_name) is None:

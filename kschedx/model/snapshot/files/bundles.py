@@ -240,7 +240,7 @@ class BundleTree:
                 if kind := _stated_kind(start_of(path)):
                     self._stated_kinds[path] = kind
 
-    def relevant(self) -> list[str]:
+    def relevant_paths(self) -> list[str]:
         """Return the paths that may hold objects, in the given order."""
         if self._layout is None:
             return list(self._parts)
@@ -250,7 +250,7 @@ class BundleTree:
             if self._kind(path) or self._is_version_file(path) or self._is_queries_file(path)
         ]
 
-    def place(self, path: str) -> BundleEntry | None:
+    def entry_for(self, path: str) -> BundleEntry | None:
         """Return the kind and namespace that the file's path implies.
 
         Return None if it implies none, or if the file's text states another kind.
@@ -260,14 +260,14 @@ class BundleTree:
             return None
         return entry
 
-    def listed(self, path: str, text: bytes) -> tuple[BundleEntry, ...]:
+    def complete_lists(self, path: str, text: bytes) -> tuple[BundleEntry, ...]:
         """Return the kinds and namespaces that, as this file shows, the bundle has in full.
 
         This tells a namespace without pods from a namespace whose pods were not collected.
         """
         if self._is_queries_file(path):
             return _answered_queries(text)
-        entry = self.place(path)
+        entry = self.entry_for(path)
         return () if entry is None else (entry,)
 
     def content(self, path: str, text: bytes) -> bytes:
@@ -280,13 +280,13 @@ class BundleTree:
         kind = self._kind(path)
         if self._is_queries_file(path):
             return b""
-        needed_names = kind.only if kind is not None else ()
+        needed_names = kind.only_names if kind is not None else ()
         if needed_names and not any(name.encode() in text for name in needed_names):
             return b""
         return _version_as_list(text) if self._is_version_file(path) else text
 
     def _kind(self, path: str) -> Kind | None:
-        entry = self.place(path)
+        entry = self.entry_for(path)
         return entry.kind if entry else self._stated_kinds.get(path)
 
     def _is_queries_file(self, path: str) -> bool:

@@ -14,7 +14,7 @@ from kschedx.model.snapshot.files.builder import SnapshotBuilder
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.model.snapshot.snapshot import Source
 
-ABOVE_DUMP: Final = lazy_compile(rb'(?:[#$][^\n]*+\s*+)++(?=\{\s*"kind": ?"NodeList")')
+TEXT_ABOVE_DUMP: Final = lazy_compile(rb'(?:[#$][^\n]*+\s*+)++(?=\{\s*"kind": ?"NodeList")')
 """Matches lines with comments or shell commands ("$ kubectl ...") before a dump's NodeList."""
 _LOGS: Final = lazy_compile(
     r"(?s)(?:\s+|==== START logs for .*?==== END logs for [^\n]*|Cluster info dumped to [^\n]*)*"
@@ -24,7 +24,7 @@ _DEFAULT_NAMESPACE_COUNT: Final = 2
 """The number of namespaces that kubectl dumps by default: the current one and kube-system."""
 
 
-def after_logs(text: str, offset: int) -> int:
+def skip_logs(text: str, offset: int) -> int:
     """Return the offset of the next JSON document, skipping whitespace and log sections."""
     match = _LOGS.match(text, offset)
     return offset if match is None else match.end()

@@ -19,7 +19,7 @@ import msgspec.inspect as types
 from kschedx.base.record import Record
 from kschedx.model.api.meta import Struct
 from kschedx.model.api.numbers import MAX_INT32
-from kschedx.model.api.quantity import is_quantity, with_number
+from kschedx.model.api.quantity import bare_suffix_as_zero, is_quantity
 
 T = TypeVar("T", bound=Struct)
 
@@ -96,7 +96,7 @@ def field_types(cls: Any) -> Mapping[str, types.Type]:
     return {field.encode_name: field.type for field in info.fields}
 
 
-def is_read(cls: Any, pointer: str) -> bool:
+def type_has_field(cls: Any, pointer: str) -> bool:
     """Return whether an API type has the field at a JSON pointer, such as "/spec/replicas"."""
     info = type_info(cls)
     for key in pointer.split("/")[1:]:
@@ -172,7 +172,7 @@ def _coerce_quantity(value: Any, path: str) -> Any:
         value = value.text
     if type(value) not in (int, str, float):
         raise _wrong_type_error(path, "a number or a string", value)
-    value = with_number(value)
+    value = bare_suffix_as_zero(value)
     if not is_quantity(value):
         hint = "a quantity looks like 500m, 2 or 1.5Gi"
         if "{{" in f"{path} {value[:60]}":
@@ -207,7 +207,7 @@ def _wrong_type_error(
     )
 
 
-class Written(Record):
+class WrittenScalar(Record):
     """An unquoted YAML number or boolean with an unusual spelling, such as 1.10 or True.
 
     It keeps both forms until the type of its field shows whether the text or the value is meant.
@@ -217,7 +217,7 @@ class Written(Record):
     value: int | float | bool
 
 
-def usual_text(value: float) -> str:
+def usual_spelling(value: float) -> str:
     """Return the usual YAML spelling of a number or a boolean."""
     return str(value).lower()
 
@@ -229,11 +229,11 @@ def was_stored(value: dict[str, Any]) -> bool:
 
 
 def as_kubectl_reads(value: Any) -> Any:
-    """Replace each `Written` with its value. For kubectl, such a scalar is never a string."""
+    """Replace each `WrittenScalar` with its value. For kubectl, such a scalar is never a string."""
     return _resolve_scalars(value, None)
 
 
-def with_texts(value: Any, cls: type) -> Any:
+def keep_string_spellings(value: Any, cls: type) -> Any:
     """Resolve the YAML scalars in `value` according to the field types of `cls`.
 
     In a string field, an unquoted scalar such as 1.10 keeps its original spelling. Cluster dumps
@@ -243,7 +243,7 @@ def with_texts(value: Any, cls: type) -> Any:
 
 
 def _resolve_scalars(value: Any, wanted: types.Type | None) -> Any:
-    """Return `value` without `Written` objects. `wanted` is its type, or None if it is unknown."""
+    """Return `value` without `WrittenScalar` objects. `wanted` is its type, or None if unknown."""
     if isinstance(wanted, types.UnionType):
         options = [member for member in wanted.types if not isinstance(member, types.NoneType)]
         wanted = options[0] if len(options) == 1 else None
@@ -257,6 +257,6 @@ def _resolve_scalars(value: Any, wanted: types.Type | None) -> Any:
         item_type = wanted.item_type if isinstance(wanted, types.VarTupleType) else None
         return [_resolve_scalars(part, item_type) for part in value]
     wants_string = isinstance(wanted, types.StrType)
-    if isinstance(value, Written):
+    if isinstance(value, WrittenScalar):
         return value.text if wants_string else value.value
-    return usual_text(value) if wants_string and isinstance(value, int | float) else value
+    return usual_spelling(value) if wants_string and isinstance(value, int | float) else value

@@ -28,7 +28,7 @@ _EMPTY_NAMESPACES: Final = frozenset(("kube-node-lease", "kube-public"))
 """Namespaces that every cluster has, usually without pods."""
 
 
-def missing_nodes(snapshot: Snapshot) -> str:
+def describe_missing_nodes(snapshot: Snapshot) -> str:
     """Return a note if pods are bound to nodes that are missing from the snapshot, else ""."""
     nodes = snapshot.all(Node)
     if snapshot.complete or not nodes:
@@ -51,7 +51,7 @@ def lacks_node_pools(snapshot: Snapshot) -> bool:
     return not snapshot.read(NodePool) and any(NODE_POOL in node.labels for node in nodes)
 
 
-def missing_node_pools(snapshot: Snapshot) -> str:
+def describe_missing_node_pools(snapshot: Snapshot) -> str:
     """Return a note if Karpenter has nodes but its NodePools were not read, otherwise ""."""
     if not lacks_node_pools(snapshot):
         return ""
@@ -80,7 +80,7 @@ def mark_devices_unread(snapshot: Snapshot) -> Snapshot:
     return replace(snapshot, unread=snapshot.unread | {kind.name for kind in DEVICE_KINDS})
 
 
-def missing_pods(snapshot: Snapshot, listed_in: Collection[str]) -> str:
+def describe_missing_pods(snapshot: Snapshot, listed_in: Collection[str]) -> str:
     """Return a note if the pods of some namespaces seem to be missing, otherwise "".
 
     `listed_in` names the namespaces for which a support bundle has a list of pods, even an empty

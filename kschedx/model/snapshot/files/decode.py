@@ -33,8 +33,8 @@ from kschedx.base.record import replace
 from kschedx.model.api.meta import Object
 from kschedx.model.snapshot.files.archives import GZIP_MAGIC
 from kschedx.model.snapshot.files.builder import SnapshotBuilder
-from kschedx.model.snapshot.files.cluster_info import ABOVE_DUMP, after_logs, mark_namespaces
-from kschedx.model.snapshot.files.fences import fenced_data
+from kschedx.model.snapshot.files.cluster_info import TEXT_ABOVE_DUMP, mark_namespaces, skip_logs
+from kschedx.model.snapshot.files.fences import extract_data_blocks
 from kschedx.model.snapshot.files.json_text import (
     decode_json_list,
     decode_plain,
@@ -43,9 +43,9 @@ from kschedx.model.snapshot.files.json_text import (
 )
 from kschedx.model.snapshot.files.limits import BYTES_PER_VALUE, DEFAULT_MAX_BYTES
 from kschedx.model.snapshot.files.mistakes import MISTAKES
-from kschedx.model.snapshot.files.old_versions import is_old
-from kschedx.model.snapshot.files.parts import PART_BYTES, NotInPartsError, Parts
-from kschedx.model.snapshot.files.sources import EXAMPLE, STDIN, Document
+from kschedx.model.snapshot.files.old_versions import may_need_conversion
+from kschedx.model.snapshot.files.parts import PART_BYTES, ListParts, NotStreamableError
+from kschedx.model.snapshot.files.sources import EXAMPLE_PREFIX, STDIN, Document
 from kschedx.model.snapshot.files.value_reader import LIST_KIND, ValueReader, type_from_path
 from kschedx.model.snapshot.kinds import Kind, kind_of
 from kschedx.model.snapshot.snapshot import Source
@@ -78,9 +78,9 @@ def read_document(document: Document, builder: SnapshotBuilder) -> None:
 
     Raises KschedxError with the location of anything that cannot be read.
     """
-    for entry in document.listed:
+    for entry in document.complete_lists:
         builder.mark_listed(entry.kind, entry.namespace)
-    builder.annotate(None)  # Forget whether kschedx had saved the previous document.
+    builder.read_list_annotations(None)  # Forget whether kschedx had saved the previous document.
     # The first two bytes after any whitespace. Try a short slice first, to avoid a large copy.
     start = document.content[:64].lstrip()[:2] or document.content.strip()[:2]
     if not start:
@@ -91,11 +91,14 @@ def read_document(document: Document, builder: SnapshotBuilder) -> None:
             )
     elif start[:1] in (b"{", b"[") and start != b"{{":  # "{{" begins a template.
         _read_json_or_flow_yaml(document, builder)
-    elif preamble := ABOVE_DUMP.match(document.content):
+    elif preamble := TEXT_ABOVE_DUMP.match(document.content):
         # Blank the lines above a `kubectl cluster-info dump`, so that line numbers stay right.
         content = b"\n" * preamble[0].count(b"\n") + document.content[preamble.end() :]
         _read_json_or_flow_yaml(replace(document, content=content), builder)
-    elif not document.discovered and (data := fenced_data(document.content)) != document.content:
+    elif (
+        not document.discovered
+        and (data := extract_data_blocks(document.content)) != document.content
+    ):
         # This is Markdown with YAML or JSON in code blocks.
         read_document(replace(document, content=data), builder)
     else:
@@ -173,7 +176,7 @@ def _read_json(document: Document, builder: SnapshotBuilder) -> None:
         source = Source(document.name, line, column)
         ValueReader(document, builder, source).read(decode_plain(content))
         return
-    builder.annotate(json_list.metadata)
+    builder.read_list_annotations(json_list.metadata)
     # The items of a typed list, such as a PodList, do not state their own apiVersion and kind.
     item_kind = (json_list.kind or "").removesuffix(LIST_KIND)
     implied = (json_list.api_version or "", item_kind) if item_kind else type_from_path(document)
@@ -215,7 +218,7 @@ def _item_decoder(implied: tuple[str, str]) -> Callable[[msgspec.Raw], tuple[Kin
         """Return the Kind, or None if it is unknown or its API version needs conversion."""
         api_version = version.decode(errors="replace")
         known = kind_of(api_version, name.decode(errors="replace"))
-        return None if is_old(api_version) else known
+        return None if may_need_conversion(api_version) else known
 
     implied_names = implied[0].encode(), implied[1].encode()
 
@@ -239,7 +242,7 @@ def read_long_file(path: str, max_bytes: int, builder: SnapshotBuilder) -> bool:
 
     Return False, with nothing added, if the file is not such a List or cannot be streamed.
     """
-    if path == STDIN or path.startswith(EXAMPLE):
+    if path == STDIN or path.startswith(EXAMPLE_PREFIX):
         return False
     try:
         if not stat.S_ISREG(Path(path).stat().st_mode):  # a pipe can be read only once
@@ -250,7 +253,7 @@ def read_long_file(path: str, max_bytes: int, builder: SnapshotBuilder) -> bool:
             stream = gzip.GzipFile(fileobj=file) if is_gzipped else file
             blocks = _limit_size(max_bytes, iter(partial(stream.read, PART_BYTES), b""))
             return _read_in_parts(Document(path, b""), blocks, builder, max_bytes)
-    except (OSError, EOFError, zlib.error, ValueError, NotInPartsError):
+    except (OSError, EOFError, zlib.error, ValueError, NotStreamableError):
         return False
 
 
@@ -259,7 +262,7 @@ def _limit_size(max_bytes: int, blocks: Iterable[bytes]) -> Iterator[bytes]:
     for block in blocks:
         max_bytes -= len(block)
         if max_bytes < 0:
-            raise NotInPartsError
+            raise NotStreamableError
         yield block
 
 
@@ -282,7 +285,7 @@ def _read_in_parts(
     # Python's count of allocations is a cheap way to limit the number of decoded values.
     max_allocations = sys.getallocatedblocks() + 2 * max_bytes // BYTES_PER_VALUE
     implied = type_from_path(document)
-    parts = Parts(chain((first_block,), blocks), _part_decoder(implied))
+    parts = ListParts(chain((first_block,), blocks), _part_decoder(implied))
     try:
         for part in parts:
             items += part
@@ -292,11 +295,11 @@ def _read_in_parts(
             ):
                 return False
         envelope = decode_json_list(parts.outer)
-    except (NotInPartsError, msgspec.DecodeError, RecursionError):
+    except (NotStreamableError, msgspec.DecodeError, RecursionError):
         return False
     if envelope is None or envelope.items or envelope.kind != LIST_KIND:
         return False
-    builder.annotate(envelope.metadata)
+    builder.read_list_annotations(envelope.metadata)
     source = Source(document.name)
     for item in items:
         if not isinstance(item, bytes):
@@ -333,7 +336,7 @@ def _part_decoder(implied: tuple[str, str]) -> Callable[[memoryview], Iterable[_
         kind = kind_of(version, name)
         are_bare_nodes = name == "Node" and re.search(b"managedFields", part) is None
         needs_raw = kind is not None and not are_bare_nodes and _needs_raw_json(kind)
-        if kind is not None and not needs_raw and not is_old(version):
+        if kind is not None and not needs_raw and not may_need_conversion(version):
             with suppress(msgspec.ValidationError):  # items of several kinds, or a null
                 objects = _uniform_list_decoder(kind.type, version, name)(part)
                 return zip(repeat(kind), objects, repeat(b""))
@@ -361,7 +364,7 @@ def _read_concatenated(document: Document, builder: SnapshotBuilder) -> bool:
     offset = 0
     try:
         text = document.content.decode(errors="surrogateescape")  # logs need not be UTF-8
-        while (offset := after_logs(text, offset)) < len(text):
+        while (offset := skip_logs(text, offset)) < len(text):
             line += text.count("\n", previous_offset, offset)
             previous_offset = offset
             if text.startswith("==== START logs for ", offset):
@@ -426,7 +429,7 @@ def _read_yaml(document: Document, builder: SnapshotBuilder) -> None:
 
 def _yaml_text(document: Document) -> str:
     """Return the document's text. Raises KschedxError if it clearly is not YAML."""
-    from kschedx.model.snapshot.files.yaml_values import not_rendered
+    from kschedx.model.snapshot.files.yaml_values import not_rendered_error
 
     try:
         text = document.content.decode()
@@ -439,7 +442,7 @@ def _yaml_text(document: Document) -> str:
         ) from error
     first_line = text.lstrip().partition("\n")[0].rstrip()
     if first_line.startswith("{{"):
-        raise not_rendered(document.name, 1)
+        raise not_rendered_error(document.name, 1)
     for pattern, code, problem, hint in MISTAKES:
         if pattern.match(first_line):
             raise KschedxError(code, f"{document.name}: {problem}", hint=hint)

@@ -8,7 +8,9 @@ from typing import Final
 
 from kschedx.base.lazy_regex import lazy_compile
 
-DATA: Final = lazy_compile(rb'(?:\s|#[^\n]*\n|---)*+(?:apiVersion:|kind:|items:|\{|\[\s*[{\]"])')
+YAML_OR_JSON_START: Final = lazy_compile(
+    rb'(?:\s|#[^\n]*\n|---)*+(?:apiVersion:|kind:|items:|\{|\[\s*[{\]"])'
+)
 """Matches text that starts like Kubernetes objects in YAML or JSON, after any comments."""
 _FENCE: Final = lazy_compile(rb"(?m)^(?:```+|~~~+)[\w -]{0,20}\r?$")
 """Matches a line that opens or closes a code block, without its newline.
@@ -17,7 +19,7 @@ Splitting a text by this pattern gives prose at the even indexes and code at the
 """
 
 
-def inside_only_fence(content: bytes) -> bytes:
+def unwrap_code_block(content: bytes) -> bytes:
     """Return the content without its fence lines if it is just one code block; else unchanged."""
     if not content[:64].lstrip().startswith((b"```", b"~~~")):
         return content
@@ -29,7 +31,7 @@ def inside_only_fence(content: bytes) -> bytes:
     return parts[0] + parts[1]
 
 
-def fenced_data(content: bytes) -> bytes:
+def extract_data_blocks(content: bytes) -> bytes:
     """Return the content with everything blanked but the code blocks that hold YAML or JSON.
 
     The content is returned unchanged if it has no such block, or if it is YAML or JSON itself.
@@ -37,8 +39,10 @@ def fenced_data(content: bytes) -> bytes:
     if b"```" not in content and b"~~~" not in content:
         return content
     parts = _FENCE.split(content)
-    data_indexes = [index for index in range(1, len(parts), 2) if DATA.match(parts[index])]
-    if not data_indexes or DATA.match(content):
+    data_indexes = [
+        index for index in range(1, len(parts), 2) if YAML_OR_JSON_START.match(parts[index])
+    ]
+    if not data_indexes or YAML_OR_JSON_START.match(content):
         return content
     extracted = []
     for index, part in enumerate(parts):

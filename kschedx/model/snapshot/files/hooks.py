@@ -18,7 +18,7 @@ from kschedx.model.api.numbers import parse_integer
 from kschedx.model.api.workloads.workload import runs_to_completion
 from kschedx.model.ecosystem.deploy_tools import (
     ARGO_CD,
-    UNKNOWN,
+    UNKNOWN_TOOL,
     DeployTool,
 )
 from kschedx.model.ecosystem.tool_options import ARGO_CD_WAVE, HELM_HOOK, ToolOption
@@ -52,11 +52,11 @@ class Hook(Record):
     item: Object
     event: str
     """The event that triggers the hook, such as "pre-upgrade"."""
-    before: bool
+    runs_before: bool
     """Whether the hook runs before the other manifests are applied, rather than after."""
     order: int
     """The hook's weight in Helm, or its sync wave in Argo CD. Lower numbers run first."""
-    alone: bool
+    runs_alone: bool
     """Whether no other hook runs at the same time.
 
     Helm runs hooks one by one. Argo CD runs the hooks of one sync wave together.
@@ -65,17 +65,17 @@ class Hook(Record):
     """Whether the hook's object from an earlier run is kept. By default it is deleted first."""
 
     @property
-    def group(self) -> tuple[bool, int, str]:
+    def sort_key(self) -> tuple[bool, int, str]:
         """Sort key for the order of hooks. Hooks with equal keys run at the same time."""
         name = f"{self.item.kind_name} {self.item.namespace}/{self.item.name}"
-        return not self.before, self.order, name if self.alone else ""
+        return not self.runs_before, self.order, name if self.runs_alone else ""
 
 
 class HookRules(Record):
     """The rules by which a deploy tool runs hooks."""
 
-    deploy_tool: DeployTool = UNKNOWN
-    upgrades: bool = False
+    deploy_tool: DeployTool = UNKNOWN_TOOL
+    is_upgrade: bool = False
     """Whether the Helm release is known to be installed already.
 
     If False, both its install hooks and its upgrade hooks are assumed to run.
@@ -99,7 +99,7 @@ class HookRules(Record):
         Install events do not occur in an upgrade. The exception is Argo CD, which treats installs
         and upgrades alike.
         """
-        skips_install = self.upgrades and self.deploy_tool is not ARGO_CD
+        skips_install = self.is_upgrade and self.deploy_tool is not ARGO_CD
         skipped = _INSTALL_EVENTS if skips_install else frozenset()
         return [event for event in self.events(item) if event not in skipped]
 
@@ -119,7 +119,7 @@ class HookRules(Record):
                     hooks.append(
                         Hook(item, event, runs_before, order, runs_alone, keeps_earlier_run)
                     )
-        return sorted(hooks, key=lambda hook: hook.group)
+        return sorted(hooks, key=lambda hook: hook.sort_key)
 
     def phase(self, item: Object) -> int:
         """Return -1 for a hook before the other manifests, 1 for one after them, and else 0."""
@@ -151,13 +151,13 @@ class HookRules(Record):
             policies = [policy for policy in policies if policy in _POLICIES_OF_ARGO_CD]
         return policies or [BEFORE_CREATION]
 
-    def runs(self, item: Object) -> bool:
+    def is_deployed(self, item: Object) -> bool:
         """Return whether deploying the manifests creates the object, as a hook or otherwise."""
-        if self.stays(item):
+        if self.is_applied_normally(item):
             return True
         return any(event in _EVENTS_BEFORE_OR_AFTER for event in self._events_in_deploy(item))
 
-    def stays(self, item: Object) -> bool:
+    def is_applied_normally(self, item: Object) -> bool:
         """Return whether the object is applied with the ordinary manifests.
 
         This is False for a hook that runs before or after them, or that does not run at all.

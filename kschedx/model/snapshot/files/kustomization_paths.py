@@ -11,13 +11,13 @@ Upstream: kustomize api/types/kustomization.go and api/internal/builtins (v5.8.1
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-RESOURCES: Final = ("resources", "bases", "components")
+RESOURCE_FIELDS: Final = ("resources", "bases", "components")
 """The fields that list manifests, or the folders of other kustomizations."""
-PLUGINS: Final = ("generators", "transformers", "validators")
+PLUGIN_FIELDS: Final = ("generators", "transformers", "validators")
 """The fields that list the configurations of plugins, as files or folders."""
-FILES: Final = ("crds", "configurations", "patchesstrategicmerge", "patches")
+FILE_FIELDS: Final = ("crds", "configurations", "patchesstrategicmerge", "patches")
 """The fields whose strings name files, and never folders."""
-FILES_OF_PLUGIN: Final = ("path", "paths", "files", "envs", "env", "targetfilepath")
+PLUGIN_FILE_FIELDS: Final = ("path", "paths", "files", "envs", "env", "targetfilepath")
 """The fields that name files inside the settings of a patch, generator or other plugin."""
 _CHART_FILE_FIELDS: Final = ("valuesfile", "additionalvaluesfiles")
 """The fields that name files inside an entry of helmCharts."""
@@ -29,10 +29,10 @@ _MAPPING_FIELDS: Final = (
     "configmapgenerator",
     "secretgenerator",
 )
-"""The fields whose entries are mappings that name files in `FILES_OF_PLUGIN`."""
+"""The fields whose entries are mappings that name files in `PLUGIN_FILE_FIELDS`."""
 
 
-def texts_in(value: Mapping[str, Any], keys: Sequence[str]) -> Iterator[str]:
+def strings_in_fields(value: Mapping[str, Any], keys: Sequence[str]) -> Iterator[str]:
     """Yield the non-empty strings in the fields `keys`.
 
     A generator's `files` may have entries of the form "key=path". Only the path is yielded.
@@ -42,7 +42,7 @@ def texts_in(value: Mapping[str, Any], keys: Sequence[str]) -> Iterator[str]:
             yield entry.rpartition("=")[2] if key == "files" else entry
 
 
-def settings_in(
+def mappings_in_fields(
     value: Mapping[str, Any], keys: Sequence[str] = _MAPPING_FIELDS
 ) -> Iterator[tuple[str, Mapping[str, Any]]]:
     """Yield (field, mapping) for each mapping in the fields `keys`, such as a generator."""
@@ -62,11 +62,11 @@ def _entries(value: Mapping[str, Any], keys: Sequence[str]) -> Iterator[tuple[st
 
 def included_folders(value: Mapping[str, Any]) -> Iterator[str]:
     """Yield the entries that may name the folder of another kustomization."""
-    return texts_in(value, (*RESOURCES, *PLUGINS))
+    return strings_in_fields(value, (*RESOURCE_FIELDS, *PLUGIN_FIELDS))
 
 
 def included_files(value: Mapping[str, Any]) -> Iterator[str]:
     """Yield the entries that may name a file."""
-    yield from texts_in(value, (*RESOURCES, *PLUGINS, *FILES))
-    for _, settings in settings_in(value, (*_MAPPING_FIELDS, "helmcharts")):
-        yield from texts_in(settings, (*FILES_OF_PLUGIN, *_CHART_FILE_FIELDS))
+    yield from strings_in_fields(value, (*RESOURCE_FIELDS, *PLUGIN_FIELDS, *FILE_FIELDS))
+    for _, settings in mappings_in_fields(value, (*_MAPPING_FIELDS, "helmcharts")):
+        yield from strings_in_fields(settings, (*PLUGIN_FILE_FIELDS, *_CHART_FILE_FIELDS))

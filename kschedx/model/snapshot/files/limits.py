@@ -39,20 +39,20 @@ class ByteBudget:
 
     def count(self, text: bytes, name: str) -> None:
         """Count text against the limit. Raises KschedxError for too many bytes or values."""
-        self.take(len(text), name)
+        self.charge_bytes(len(text), name)
         max_values = self.max_bytes // BYTES_PER_VALUE
         if len(text) <= 2 * max_values:  # A value takes at least two bytes, with its separator.
             return
         # Estimate the values by the commas of JSON, or by the lines of YAML.
         values = max(text.count(b","), text.count(b"\n"))
         if values > max_values:
-            raise self.too_large(name, values * BYTES_PER_VALUE, f"is {max_values:,} values")
+            raise self.too_large_error(name, values * BYTES_PER_VALUE, f"is {max_values:,} values")
 
-    def take(self, size: int, name: str) -> None:
+    def charge_bytes(self, size: int, name: str) -> None:
         """Count `size` bytes against the limit. Raises KschedxError if it is exceeded."""
         self._remaining -= size
         if self._remaining < 0:
-            raise self.too_large(name)
+            raise self.too_large_error(name)
 
     def read(self, stream: IO[bytes] | gzip.GzipFile, name: str, size: int = 0) -> bytes:
         """Read the rest of a stream. Raises KschedxError if it is larger than the whole limit.
@@ -61,15 +61,15 @@ class ByteBudget:
         budget, because the caller may still have to decompress them.
         """
         if size > self.max_bytes:
-            raise self.too_large(name, size)
+            raise self.too_large_error(name, size)
         buffer = io.BytesIO()  # Unlike joining a list, getvalue() makes no second copy.
         while part := stream.read(_CHUNK_BYTES):
             if buffer.tell() + len(part) > self.max_bytes:
-                raise self.too_large(name)
+                raise self.too_large_error(name)
             buffer.write(part)
         return buffer.getvalue()
 
-    def too_large(self, name: str, needed: int = 0, applied: str = "") -> KschedxError:
+    def too_large_error(self, name: str, needed: int = 0, applied: str = "") -> KschedxError:
         """Return the error for input that exceeds the limit, with advice on --max-size.
 
         `needed` is the --max-size that would suffice, or 0 if that is unknown. `applied` continues

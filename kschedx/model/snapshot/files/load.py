@@ -17,7 +17,7 @@ from kschedx.model.api.release import Release
 from kschedx.model.snapshot.admission.admit import with_admission
 from kschedx.model.snapshot.admission.defaults import with_defaults
 from kschedx.model.snapshot.files.limits import DEFAULT_MAX_BYTES, ByteBudget
-from kschedx.model.snapshot.files.sources import Document, OnRead, documents
+from kschedx.model.snapshot.files.sources import Document, OnRead, load_documents
 from kschedx.model.snapshot.snapshot import Snapshot
 
 _MAX_NOTES: Final = 10
@@ -36,8 +36,8 @@ def read_files(  # noqa: PLR0913 - the keyword parameters are independent option
     """Read the objects in files into a Snapshot, without defaults or admission.
 
     Objects in later sources replace earlier ones. `sources` and `max_bytes` are described in
-    `sources.documents`; a source that is a Document is read as it is. `complete` declares that the
-    files hold every object of the cluster.
+    `sources.load_documents`; a source that is a Document is read as it is. `complete` declares that
+    the files hold every object of the cluster.
 
     Pass `added_to` if the files only add objects to another snapshot. Its value is the namespace
     for objects that have none. Notes about missing objects are then left out.
@@ -51,18 +51,18 @@ def read_files(  # noqa: PLR0913 - the keyword parameters are independent option
     from kschedx.model.snapshot.files import coverage
     from kschedx.model.snapshot.files.builder import SnapshotBuilder
     from kschedx.model.snapshot.files.decode import read_long_file
-    from kschedx.model.snapshot.files.pasted_text import Reader
+    from kschedx.model.snapshot.files.pasted_text import DocumentReader
 
     builder = SnapshotBuilder(added_to or DEFAULT_NAMESPACE)
     builder.reads_dumps = added_to is None
     builder.keeps_unread = keeps_unread
-    reader = Reader(builder, added_to or namespace or DEFAULT_NAMESPACE, max_bytes)
+    reader = DocumentReader(builder, added_to or namespace or DEFAULT_NAMESPACE, max_bytes)
     for source in sources:
         builder.table_limit = ByteBudget(max_bytes)
         if isinstance(source, Document):
             reader.read(source)
         elif not read_long_file(source, max_bytes, builder):  # Stream the file if possible.
-            for document in documents(source, max_bytes, on_read=on_read):
+            for document in load_documents(source, max_bytes, on_read=on_read):
                 reader.read(document)
     snapshot = coverage.mark_devices_unread(reader.snapshot(complete=complete))
 
@@ -75,8 +75,12 @@ def read_files(  # noqa: PLR0913 - the keyword parameters are independent option
     if added_to is not None:
         return snapshot
 
-    pods_note = coverage.missing_pods(snapshot, builder.listed_in(Pod))
-    gap_notes = (coverage.missing_nodes(snapshot), pods_note, coverage.missing_node_pools(snapshot))
+    pods_note = coverage.describe_missing_pods(snapshot, builder.listed_in(Pod))
+    gap_notes = (
+        coverage.describe_missing_nodes(snapshot),
+        pods_note,
+        coverage.describe_missing_node_pools(snapshot),
+    )
     return replace(
         snapshot,
         notes=(*filter(None, gap_notes), *snapshot.notes),

@@ -31,14 +31,14 @@ from kschedx.model.snapshot.files.builder import SnapshotBuilder
 from kschedx.model.snapshot.files.convert import WrongTypeError
 from kschedx.model.snapshot.files.duplicates import Duplicate
 from kschedx.model.snapshot.files.manifest import Manifest, ManifestKey
-from kschedx.model.snapshot.files.old_versions import is_old
+from kschedx.model.snapshot.files.old_versions import may_need_conversion
 from kschedx.model.snapshot.files.other_resources import OtherResource
 from kschedx.model.snapshot.files.unrendered import VARIABLE
-from kschedx.model.snapshot.kinds import MERGED, WITH_ORIGINAL, Kind
-from kschedx.model.snapshot.snapshot import Original, Source, decoded
+from kschedx.model.snapshot.kinds import KINDS_WITH_FULL_TEMPLATE, OTHER_APPLIED_KINDS, Kind
+from kschedx.model.snapshot.snapshot import Original, Source, decode_original
 
 
-class Unread(Record):
+class SkippedInput(Record):
     """An object or file that would create pods but was skipped, with the reason."""
 
     kind: str
@@ -57,7 +57,7 @@ class ManifestBuilder(SnapshotBuilder):
         """With `skips_patches`, an incomplete object is listed in `patches` and is no error."""
         super().__init__(namespace)
         self._skips_patches = skips_patches
-        self.patches: list[Unread] = []
+        self.patches: list[SkippedInput] = []
         self.accounts: list[ServiceAccount] = []
         self.custom: dict[tuple[str, ...], OtherResource] = {}
         """The custom resources without a type in kschedx that make pods or scale a workload."""
@@ -74,7 +74,7 @@ class ManifestBuilder(SnapshotBuilder):
         """Whether the next objects are the output of a build, all of which is deployed."""
 
     def _keeps_whole(self, kind: Kind) -> bool:
-        return kind.type in (*WITH_ORIGINAL, *MERGED, Pod)
+        return kind.type in (*KINDS_WITH_FULL_TEMPLATE, *OTHER_APPLIED_KINDS, Pod)
 
     def _add_document(
         self, api_version: str, kind: str, value: Any, source: Source, name: str = ""
@@ -109,11 +109,13 @@ class ManifestBuilder(SnapshotBuilder):
         else:
             # `add` has already kept the object as it is written, unless it is a ConfigMap that
             # was skipped, or was converted from an old API version.
-            if not (kind.only or is_old(version)):
+            if not (kind.only_names or may_need_conversion(version)):
                 return
         self._add_document(version or kind.api_version, kind.kind, value, source)
 
-    def add_other(self, api_version: str, kind: str, value: dict[str, Any], source: Source) -> None:
+    def add_unknown_kind(
+        self, api_version: str, kind: str, value: dict[str, Any], source: Source
+    ) -> None:
         # A tool's own settings file, such as an audit policy, is not applied to the cluster.
         if api_version.partition("/")[0] in SETTINGS_GROUPS and not self.is_rendered:
             self.skip(kind)
@@ -126,7 +128,7 @@ class ManifestBuilder(SnapshotBuilder):
         self.skip(kind)
 
     def add(self, kind: Kind, item: Object, source: Source, original: Original) -> None:
-        whole = decoded(original)
+        whole = decode_original(original)
         version = text_at(whole, "apiVersion")
         spec = _pod_spec(item)
         # The items of a typed list have neither a kind nor a version, so supply the version. A pod
@@ -168,7 +170,9 @@ class ManifestBuilder(SnapshotBuilder):
                 hint="if this is a patch, check what kustomize build prints",
             )
         why = f"it is a patch or incomplete: {missing}"
-        self.patches.append(Unread(kind, item.namespace or self._namespace, item.name, source, why))
+        self.patches.append(
+            SkippedInput(kind, item.namespace or self._namespace, item.name, source, why)
+        )
 
 
 def _pod_spec(item: Object) -> PodSpec | None:

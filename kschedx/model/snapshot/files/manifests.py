@@ -40,18 +40,24 @@ from kschedx.model.snapshot.files.limits import DEFAULT_MAX_BYTES
 from kschedx.model.snapshot.files.manifest import Manifest, ManifestKey
 from kschedx.model.snapshot.files.manifest_builder import (
     ManifestBuilder,
-    Unread,
+    SkippedInput,
     strip_server_fields,
 )
 from kschedx.model.snapshot.files.old_versions import to_current_version
 from kschedx.model.snapshot.files.other_resources import OtherResource, ReplicaRange
-from kschedx.model.snapshot.files.sources import STDIN_NAME, Document, IsExcluded, OnRead, documents
+from kschedx.model.snapshot.files.sources import (
+    STDIN_NAME,
+    Document,
+    IsExcluded,
+    OnRead,
+    load_documents,
+)
 from kschedx.model.snapshot.files.unrendered import (
     KEY_OF_VARIABLE,
     VARIABLE,
     WITH_VARIABLES,
     Unrendered,
-    split,
+    split_plain_and_unrendered,
     tool_for,
 )
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
@@ -102,7 +108,7 @@ class Manifests(Record, dict=True):
     notes: tuple[str, ...] = ()
     unrendered: tuple[Unrendered, ...] = ()
     """Folders whose manifests are not known until a tool renders them."""
-    unread: tuple[Unread, ...] = ()
+    unread: tuple[SkippedInput, ...] = ()
     """Objects and files that were skipped although they may create pods."""
     hook_rules: HookRules = field(default_factory=HookRules)
     texts: Mapping[str, bytes] = field(default_factory=dict)
@@ -123,7 +129,7 @@ class Manifests(Record, dict=True):
     """Whether an object has a value of a wrong type. It is in `documents`, but not in `written`."""
     deployers: Mapping[ManifestKey, Deployer] = field(default_factory=dict)
     """The release or application that deploys each object that kschedx has rendered."""
-    has_rival_folders: bool = False
+    has_conflicting_folders: bool = False
     """Whether plain files of two folders define one object differently, as two environments do."""
 
     def with_values(self, values: Mapping[ManifestKey, dict[str, Any]]) -> Manifests:
@@ -178,7 +184,9 @@ class Manifests(Record, dict=True):
         for kind, by_key in self.written.objects.items():
             if kind not in left_out:
                 objects[kind] = {
-                    key: item for key, item in by_key.items() if self.hook_rules.stays(item)
+                    key: item
+                    for key, item in by_key.items()
+                    if self.hook_rules.is_applied_normally(item)
                 }
         return Snapshot(objects, sources=self.written.sources, originals=self.written.originals)
 
@@ -189,12 +197,16 @@ class Manifests(Record, dict=True):
 
     @property
     def cron_jobs(self) -> tuple[CronJob, ...]:
-        return tuple(filter(self.hook_rules.stays, self.written.all(CronJob).values()))
+        return tuple(
+            filter(self.hook_rules.is_applied_normally, self.written.all(CronJob).values())
+        )
 
     @property
     def replica_ranges(self) -> tuple[ReplicaRange, ...]:
         """Replica limits from HorizontalPodAutoscalers and KEDA ScaledObjects."""
-        scalers = filter(self.hook_rules.stays, self.written.all(HorizontalPodAutoscaler).values())
+        scalers = filter(
+            self.hook_rules.is_applied_normally, self.written.all(HorizontalPodAutoscaler).values()
+        )
         ranges = (
             *(ReplicaRange.of(scaler, self.source(scaler)) for scaler in scalers),
             *(resource.replica_range for resource in self.custom),
@@ -202,12 +214,12 @@ class Manifests(Record, dict=True):
         return tuple(filter(None, ranges))
 
     @property
-    def skipped(self) -> tuple[str, ...]:
+    def skipped_notes(self) -> tuple[str, ...]:
         """Notes about input that was not read, and about hooks that do not run."""
         names = [
             f"{item.kind_name} {item.name} ({', '.join(self.hook_rules.events(item))})"
             for item in self.items
-            if not self.hook_rules.runs(item)
+            if not self.hook_rules.is_deployed(item)
         ]
         note = (
             f"skipped {format_count(len(names), 'hook')} that this change does not run: "
@@ -271,17 +283,18 @@ def manifest_documents(
 ) -> Iterator[Document]:
     """Yield the documents in files, folders or standard input ("-"). Raises KschedxError.
 
-    `max_bytes` is described in `sources.documents`. `allow_empty` accepts empty files and folders.
+    `max_bytes` is described in `sources.load_documents`. `allow_empty` accepts empty files and
+    folders.
     """
     for path in paths:
         try:
-            all_documents = documents(
+            all_documents = load_documents(
                 path, max_bytes, manifests=True, on_read=on_read, is_excluded=is_excluded
             )
             for document in all_documents:
                 # Without `allow_empty`, an empty file is passed on, so that reading it fails. A
-                # document with a `gap` is empty too, but says why its file was not read.
-                if document.gap or document.content.strip() or not allow_empty:
+                # document with a `skip_reason` is empty too, but says why its file was not read.
+                if document.skip_reason or document.content.strip() or not allow_empty:
                     yield document
         except KschedxError as error:
             if not allow_empty or error.code != "empty-folder":
@@ -319,10 +332,10 @@ def manifests_of(
     """
     plain: list[Document] = []
     skipped: list[Document] = []
-    unread: list[Unread] = []
+    unread: list[SkippedInput] = []
     for document in files:
-        if document.gap:
-            unread.append(_unread_file(document, document.gap))
+        if document.skip_reason:
+            unread.append(_unread_file(document, document.skip_reason))
         elif skip_others:
             # Treat the file like one that was found in a folder, where anything may occur.
             discovered = replace(document, discovered=True)
@@ -342,16 +355,16 @@ def manifests_of(
         names = join_names([document.name for document in skipped])
         notes = (*notes, printable(f"skipped files that are not plain manifests: {names}"))
     for document in skipped:
-        if has_pods(document.content) or _needs_variables(document):
+        if mentions_kind_with_pods(document.content) or _needs_variables(document):
             unread.append(_unread_file(document, "it must be rendered first"))
     return replace(manifests, notes=notes, unread=(*manifests.unread, *unread))
 
 
-def _unread_file(document: Document, why: str) -> Unread:
-    return Unread("file", "", document.name, Source(document.name, 1, 1), why)
+def _unread_file(document: Document, why: str) -> SkippedInput:
+    return SkippedInput("file", "", document.name, Source(document.name, 1, 1), why)
 
 
-def has_pods(text: bytes) -> bool:
+def mentions_kind_with_pods(text: bytes) -> bool:
     """Return whether a text names a kind that has pods."""
     return bool(_KIND_WITH_PODS_FIELD.search(text))
 
@@ -360,7 +373,7 @@ def is_manifest(text: bytes) -> bool:
     """Return whether a text is meant to hold Kubernetes objects, even if it is not valid."""
     keys = {match[1] for match in _MANIFEST_KEY.finditer(text)}
     has_api_version_and_kind = len(keys) > 1
-    return has_api_version_and_kind or has_pods(text)
+    return has_api_version_and_kind or mentions_kind_with_pods(text)
 
 
 def _is_plain(document: Document) -> bool:
@@ -370,10 +383,10 @@ def _is_plain(document: Document) -> bool:
     """
     if b"kind" not in document.content:
         return False
-    plain, _ = split([document])
+    plain, _ = split_plain_and_unrendered([document])
     if not plain:  # It is a kustomization.yaml or a Chart.yaml.
         return False
-    if (error := error_in(document)) is None:
+    if (error := find_read_error(document)) is None:
         return True
     is_template = error.code == "template-not-rendered" or b"{{" in document.content
     is_patch = error.code == "no-name"
@@ -387,11 +400,11 @@ def _is_foreign(document: Document) -> bool:
     """
     if not document.discovered or is_manifest(document.content):
         return False
-    return not tool_for(document.name) and error_in(document) is not None
+    return not tool_for(document.name) and find_read_error(document) is not None
 
 
 @lru_cache(maxsize=256)  # The same file is checked several times, and again for --base.
-def error_in(document: Document, *, skips_patches: bool = True) -> KschedxError | None:
+def find_read_error(document: Document, *, skips_patches: bool = True) -> KschedxError | None:
     """Return why the document cannot be read; None if it can."""
     try:
         read_document(document, ManifestBuilder(DEFAULT_NAMESPACE, skips_patches=skips_patches))
@@ -405,14 +418,14 @@ def _needs_variables(document: Document) -> bool:
     text = document.content.decode(errors="replace")
     if not VARIABLE.search(text):
         return False
-    error = error_in(document)
+    error = find_read_error(document)
     if error is None:
         return False
     # A variable is to blame if it is in the faulty field, or if a dummy value removes the error.
     keys_with_variables = tuple(match[1] for match in KEY_OF_VARIABLE.finditer(text))
     faulty_path = error.__cause__.path if isinstance(error.__cause__, WrongTypeError) else ""
     filled = replace(document, content=VARIABLE.sub("1", text).encode())
-    return faulty_path.endswith(keys_with_variables) or error_in(filled) is None
+    return faulty_path.endswith(keys_with_variables) or find_read_error(filled) is None
 
 
 def parse_manifests(text: str, namespace: str | None = None) -> Manifests:
@@ -431,7 +444,7 @@ def _build_manifests(
     """Read the plain manifests among the documents, and then those in `rendered`."""
     builder = ManifestBuilder(namespace or DEFAULT_NAMESPACE, skips_patches=skips_patches)
     builder.keeps_malformed = keeps_malformed
-    plain, unrendered = split(files)
+    plain, unrendered = split_plain_and_unrendered(files)
     for document in plain:
         try:
             read_document(document, builder)
@@ -465,12 +478,15 @@ def _build_manifests(
         unrendered=tuple(unrendered),
         unread=(
             *builder.patches,
-            *(Unread("part of file", "", source.file, source, why) for source, why in replaced),
+            *(
+                SkippedInput("part of file", "", source.file, source, why)
+                for source, why in replaced
+            ),
         ),
         texts={document.name: document.content for document in plain},
         rendered={name: b"\n".join(parts) for name, parts in rendered_by_file.items()},
         service_accounts=tuple(builder.accounts),
         documents=builder.documents,
         has_malformed=builder.has_malformed,
-        has_rival_folders=any(duplicate.spans_folders for duplicate in builder.duplicates),
+        has_conflicting_folders=any(duplicate.spans_folders for duplicate in builder.duplicates),
     )

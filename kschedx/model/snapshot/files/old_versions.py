@@ -12,7 +12,7 @@ openkruise/kruise apis/apps/v1alpha1/cloneset_conversion.go (1.9).
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 
-from kschedx.model.api.optional import KUEUE_GROUP, READ_AS
+from kschedx.model.api.optional import KUEUE_GROUP, ORIGINAL_VERSION_ANNOTATION
 
 _OLD_KUEUE: Final = f"{KUEUE_GROUP}/v1beta1"
 _EVENTS_VERSIONS: Final = ("events.k8s.io/v1", "events.k8s.io/v1beta1")
@@ -35,14 +35,14 @@ _OTHER_VERSIONS: Final = (
 """The API versions in which some kind differs from the version that kschedx reads."""
 
 
-def is_old(api_version: str) -> bool:
+def may_need_conversion(api_version: str) -> bool:
     """Return whether objects of this API version may need conversion."""
     return api_version in _OTHER_VERSIONS
 
 
 def to_current_version(api_version: str, kind: str, value: dict[str, Any]) -> dict[str, Any]:
     """Convert an object to the current API version. Values of a wrong type are not changed."""
-    change = _CONVERSIONS.get(kind) if is_old(api_version) else None
+    change = _CONVERSIONS.get(kind) if may_need_conversion(api_version) else None
     return value if change is None else change(value)
 
 
@@ -104,7 +104,10 @@ def _convert_cluster_queue(item: dict[str, Any]) -> dict[str, Any]:
         lambda policy: kueue.MAY_STOP_SEARCH if policy in ("Borrow", "Preempt") else policy,
     )
     if isinstance(annotations := metadata.get("annotations") or {}, dict):
-        metadata = {**metadata, "annotations": {**annotations, READ_AS: "v1beta1"}}
+        metadata = {
+            **metadata,
+            "annotations": {**annotations, ORIGINAL_VERSION_ANNOTATION: "v1beta1"},
+        }
     return {**item, "metadata": metadata, "spec": spec}
 
 

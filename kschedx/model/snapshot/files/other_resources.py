@@ -119,7 +119,7 @@ class OtherResource(Record):
         return makes_pods(self.group, self.kind, self.spec)
 
     @property
-    def renderer(self) -> tuple[str, ...]:
+    def render_command(self) -> tuple[str, ...]:
         """The command that renders this resource into manifests; empty for most kinds."""
         render = RENDERERS.get((self.group, self.kind))
         return () if render is None else render(self.name, self.namespace, self.spec)

@@ -1,7 +1,7 @@
 """Streaming of a large JSON List in parts, so that its whole text is never in memory.
 
 A *part* is a JSON array with some megabytes of the List's items. To find where a part can end
-without parsing, `Parts` searches for the bytes with which the first item began, such as
+without parsing, `ListParts` searches for the bytes with which the first item began, such as
 `{"apiVersion"`. That is only a guess, so a part is accepted only if it parses, which proves that it
 does not end inside an item.
 
@@ -36,14 +36,14 @@ _MAX_SPACE_BEFORE_ITEM: Final = 64
 T = TypeVar("T")
 
 
-class NotInPartsError(Exception):
+class NotStreamableError(Exception):
     """Raised when a JSON List cannot be streamed in parts.
 
     The caller must then read the text in one piece. Any syntax error is reported at that point.
     """
 
 
-class Parts(Generic[T]):
+class ListParts(Generic[T]):
     """An iterable that splits a JSON List into smaller lists and yields each one decoded."""
 
     def __init__(self, blocks: Iterable[bytes], decode: Callable[[memoryview], T]) -> None:
@@ -64,7 +64,7 @@ class Parts(Generic[T]):
         head = _HEAD.match(block)
         first_item = _FIRST_ITEM.match(block, head.end()) if head is not None else None
         if head is None or first_item is None:
-            raise NotInPartsError
+            raise NotStreamableError
         item_start = first_item[1]
         second_key = _read_second_key(block, first_item.end())
         self.start = block[: head.end()]
@@ -80,17 +80,17 @@ class Parts(Generic[T]):
                 decoded, pending = part
                 yield decoded
             elif len(pending) > _MAX_ITEM_BYTES:
-                raise NotInPartsError
+                raise NotStreamableError
 
         end = pending.rfind(b"]") + 1
         try:
             yield self._decode(memoryview(pending)[:end])
         except (msgspec.DecodeError, RecursionError) as error:
-            raise NotInPartsError from error
+            raise NotStreamableError from error
         tail = bytes(pending[end:])
         # A second "items" key, which escapes could disguise, would replace the items read so far.
         if b"\\" in tail or b'"items"' in tail:
-            raise NotInPartsError
+            raise NotStreamableError
         self.outer = self.start + b"[]" + tail
 
     def _split_off_part(

@@ -1,8 +1,9 @@
 """Decides whether a document is YAML or JSON, or text that someone has pasted.
 
 Besides objects, `-f` accepts what people paste into an issue or a chat: the output of `kubectl
-describe pod`, tables of `kubectl get`, or events. `Reader` sends YAML and JSON to `decode.py`, and
-such text to a `Collection` of the package `pasted`, which makes partial objects from it.
+describe pod`, tables of `kubectl get`, or events. `DocumentReader` sends YAML and JSON to
+`decode.py`, and such text to a `PastedTexts` of the package `pasted`, which makes partial objects
+from it.
 """
 
 from __future__ import annotations
@@ -16,13 +17,13 @@ from kschedx.base.record import replace
 from kschedx.model.api.quantity import show_bytes
 from kschedx.model.snapshot.files.builder import SnapshotBuilder
 from kschedx.model.snapshot.files.decode import read_document
-from kschedx.model.snapshot.files.fences import DATA, inside_only_fence
+from kschedx.model.snapshot.files.fences import YAML_OR_JSON_START, unwrap_code_block
 from kschedx.model.snapshot.files.limits import ByteBudget
 from kschedx.model.snapshot.files.sources import Document
 from kschedx.model.snapshot.snapshot import Snapshot
 
 if TYPE_CHECKING:
-    from kschedx.model.snapshot.pasted.collection import Collection
+    from kschedx.model.snapshot.pasted.collection import PastedTexts
 
 _PASTED_LINE: Final = lazy_compile(
     rb"\n(?:Name:[ \t]|Events:|NAME|POD +NAME|LAST SEEN|```|\$ |0/\d|(?:# +)?Warning +Failed)"
@@ -39,14 +40,14 @@ _COST_PER_BYTE: Final = 16
 _COST_PER_LINE: Final = 512
 
 
-class Reader:
+class DocumentReader:
     """Reads documents of any form into one snapshot."""
 
     def __init__(self, builder: SnapshotBuilder, namespace: str, max_bytes: int) -> None:
         self._builder = builder
         self._namespace = namespace
         self._max_bytes = max_bytes
-        self._texts: Collection | None = None
+        self._texts: PastedTexts | None = None
         """The pasted texts that were read so far; None until a document is tried as one."""
 
     def read(self, document: Document) -> None:
@@ -54,7 +55,7 @@ class Reader:
         if document.discovered:  # A file in a folder or an archive is never pasted text.
             read_document(document, self._builder)
             return
-        content = inside_only_fence(document.content)
+        content = unwrap_code_block(document.content)
         document = replace(document, content=content)
         is_json = _JSON_START.match(content)
         if not is_json and _PASTED_LINE.search(content) and self._try_pasted_text(document):
@@ -64,7 +65,9 @@ class Reader:
         except KschedxError:
             # Broken YAML or JSON must stay an error, and not be read as prose that happens to
             # quote a scheduler's message. JSON with pasted lines after it is pasted text, though.
-            is_data = DATA.match(content) and not (is_json and _PASTED_LINE.search(content))
+            is_data = YAML_OR_JSON_START.match(content) and not (
+                is_json and _PASTED_LINE.search(content)
+            )
             if is_data:
                 raise
             if not self._try_pasted_text(document):
@@ -76,7 +79,7 @@ class Reader:
 
         Raises KschedxError if it looks like pasted text but is too large.
         """
-        from kschedx.model.snapshot.pasted.collection import Collection
+        from kschedx.model.snapshot.pasted.collection import PastedTexts
 
         content = document.content
         limit = self._max_bytes
@@ -92,10 +95,10 @@ class Reader:
                 maximum = show_bytes(limit // _COST_PER_BYTE)
             else:
                 maximum = f"{limit // _COST_PER_LINE:,} lines"
-            raise ByteBudget(limit).too_large(
+            raise ByteBudget(limit).too_large_error(
                 document.name, needed, f"for pasted text is {maximum}"
             )
-        self._texts = self._texts or Collection(self._builder, self._namespace)
+        self._texts = self._texts or PastedTexts(self._builder, self._namespace)
         return self._texts.read(document, partial(read_document, builder=self._builder))
 
     def snapshot(self, *, complete: bool) -> Snapshot:

@@ -2,7 +2,7 @@
 
 This is the file of `kschedx snapshot`, which a user may share with others. So `trim_snapshot` keeps
 only the fields on an allow-list: those that affect scheduling. `encode_snapshot` turns the result
-into JSON, and `write` stores that.
+into JSON, and `write_snapshot_file` stores that.
 """
 
 from __future__ import annotations
@@ -19,11 +19,15 @@ import msgspec
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
-from kschedx.base.words import visible_json
-from kschedx.model.api.node import Node, short_name
+from kschedx.base.words import printable_json
+from kschedx.model.api.node import Node, shorten_image_digest
 from kschedx.model.api.storage import StorageClass
 from kschedx.model.snapshot import kinds
-from kschedx.model.snapshot.allow_list import Rewriter, apply_allow_list, keep_messages
+from kschedx.model.snapshot.allow_list import (
+    Rewriter,
+    apply_allow_list,
+    apply_allow_list_with_messages,
+)
 from kschedx.model.snapshot.files import tables
 from kschedx.model.snapshot.redact import public_words
 from kschedx.model.snapshot.snapshot import (
@@ -50,7 +54,7 @@ def trim_snapshot(snapshot: Snapshot, *, with_messages: bool = False) -> Snapsho
 
     With `with_messages`, the messages of events and conditions are kept too.
     """
-    trim = keep_messages if with_messages else apply_allow_list
+    trim = apply_allow_list_with_messages if with_messages else apply_allow_list
     if not snapshot.may_lack_fields:
         # In a saved file, a missing allowVolumeExpansion means "unknown", because older files lack
         # the field. So write an explicit false where it is known to be unset.
@@ -115,7 +119,7 @@ def encode_snapshot(
     for text in _encode_items(snapshot, with_tables=with_tables):
         # The file may be printed, so escape the characters that a terminal would not show.
         is_printable = text.isascii() and b"\x7f" not in text
-        yield separator + (text if is_printable else visible_json(text.decode()).encode())
+        yield separator + (text if is_printable else printable_json(text.decode()).encode())
         separator = b",\n"
     yield b"\n]}\n"
 
@@ -154,7 +158,7 @@ def with_short_digests(snapshot: Snapshot) -> Snapshot:
                 record_images(item)
     nodes = snapshot.all(Node).values()
     names = used.union(*(image.names for node in nodes for image in node.status.images))
-    short_names = {name: short_name(name) for name in names}
+    short_names = {name: shorten_image_digest(name) for name in names}
     short_name_counts = Counter(short_names.values())
 
     def shorten(name: str) -> str:
@@ -164,7 +168,7 @@ def with_short_digests(snapshot: Snapshot) -> Snapshot:
     return snapshot.with_objects(map(Rewriter({TextCategory.IMAGE: shorten}), nodes))
 
 
-def write(parts: Iterable[bytes], path: Path) -> int:
+def write_snapshot_file(parts: Iterable[bytes], path: Path) -> int:
     """Write a file atomically, compressed if its name ends in .gz, and return its size.
 
     Raises KschedxError if it cannot be written.

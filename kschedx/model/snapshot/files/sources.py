@@ -1,7 +1,7 @@
 """The documents that `-f` names: files, folders, archives, standard input and bundled examples.
 
-`documents` turns one such *source* into `Document`s, each with the text of one file, unpacked and
-in UTF-8. Nothing is parsed here. A source has either a cluster's objects, perhaps as a support
+`load_documents` turns one such *source* into `Document`s, each with the text of one file, unpacked
+and in UTF-8. Nothing is parsed here. A source has either a cluster's objects, perhaps as a support
 bundle, or, with `manifests=True`, manifests that are to be checked.
 """
 
@@ -26,7 +26,7 @@ from kschedx.model.snapshot.files.limits import DEFAULT_MAX_BYTES, ByteBudget
 
 STDIN: Final = "-"
 STDIN_NAME: Final = "standard input"
-EXAMPLE: Final = "example:"
+EXAMPLE_PREFIX: Final = "example:"
 """The prefix of a source that names a bundled example, as in `-f example:pending`."""
 
 KUSTOMIZATION: Final = "Kustomization"
@@ -37,7 +37,7 @@ All other files in a folder are read only if they have a JSON or YAML suffix.
 _EXAMPLES: Final = Path(__file__).parents[3] / "examples"
 MANIFEST_SUFFIXES: Final = (".json", ".yaml", ".yml")
 ENCRYPTED: Final = "an encrypted file is not read"
-"""The `Document.gap` of an encrypted file."""
+"""The `Document.skip_reason` of an encrypted file."""
 _BINARY_ENCRYPTIONS: Final = {b"\0GITCRYPT\0": "git-crypt", b"age-encryption.org/": "age"}
 """The programs whose encrypted files are binary, by the first bytes of such a file."""
 _SAVED_SNAPSHOT: Final = lazy_compile(
@@ -58,11 +58,11 @@ class Document(Record):
     content: bytes
     discovered: bool = False
     """Whether the file was found in a folder or archive, and so may hold unrelated content."""
-    place: bundles.BundleEntry | None = None
+    bundle_entry: bundles.BundleEntry | None = None
     """The kind and namespace that the file's path in a bundle implies, or None."""
-    gap: str = ""
+    skip_reason: str = ""
     """Why a file among manifests was not read, such as ENCRYPTED; empty if it was read."""
-    listed: tuple[bundles.BundleEntry, ...] = ()
+    complete_lists: tuple[bundles.BundleEntry, ...] = ()
     """The kinds and namespaces that, as this file shows, its support bundle has in full."""
 
 
@@ -72,7 +72,7 @@ IsExcluded = Callable[[Path], bool]
 """Function that tells whether a file or folder is to be left unread."""
 
 
-def documents(
+def load_documents(
     source: str,
     max_bytes: int = DEFAULT_MAX_BYTES,
     *,
@@ -91,8 +91,8 @@ def documents(
         raise UsageError(
             "empty-file-name", "a file name is empty", hint="use . for the current folder"
         )
-    if source.startswith(EXAMPLE):
-        yield _read_example(source.removeprefix(EXAMPLE))
+    if source.startswith(EXAMPLE_PREFIX):
+        yield _read_example(source.removeprefix(EXAMPLE_PREFIX))
     elif source != STDIN and Path(source).is_dir():
         yield from _documents_below(Path(source), limit, is_excluded, manifests=manifests)
     else:
@@ -110,7 +110,7 @@ def _documents_in(
 ) -> Iterator[Document]:
     """Yield the content as one document. For an archive, yield one document per file."""
     if manifests and is_encrypted(content):
-        yield Document(name, b"", gap=ENCRYPTED)
+        yield Document(name, b"", skip_reason=ENCRYPTED)
         return
     if not archives.is_archive(content, name):
         yield Document(name, _unpack_text(content, name, limit))
@@ -119,7 +119,7 @@ def _documents_in(
     tree = bundles.BundleTree(
         files, lambda path: files[path][: bundles.START_BYTES], bundle=not manifests
     )
-    relevant = tree.relevant()
+    relevant = tree.relevant_paths()
     if not relevant:
         raise KschedxError(
             "empty-archive",
@@ -134,8 +134,10 @@ def _documents_in(
 def _document_in_tree(tree: bundles.BundleTree, path: str, name: str, text: bytes) -> Document:
     """Return the Document for the file at `path` in a folder or archive."""
     content = tree.content(path, text)
-    listed = tree.listed(path, text)
-    return Document(name, content, discovered=True, place=tree.place(path), listed=listed)
+    listed = tree.complete_lists(path, text)
+    return Document(
+        name, content, discovered=True, bundle_entry=tree.entry_for(path), complete_lists=listed
+    )
 
 
 def _start_of(path: Path) -> bytes:
@@ -158,17 +160,19 @@ def _documents_below(
         raise KschedxError("empty-folder", f"{folder}: no .json, .yaml or .yml file in this folder")
     tree = bundles.BundleTree(files, lambda path: _start_of(files[path]), bundle=not manifests)
     root = repository_around(folder.resolve()) if manifests else None
-    for relative in tree.relevant():
+    for relative in tree.relevant_paths():
         path = files[relative]
         is_link = manifests and path.is_symlink()
         if root and is_link and not Path(os.path.realpath(path)).is_relative_to(root):
-            yield Document(str(path), b"", gap="a link out of the repository is not followed")
+            yield Document(
+                str(path), b"", skip_reason="a link out of the repository is not followed"
+            )
         elif is_link and not path.is_file():
-            yield Document(str(path), b"", gap="it is a link that leads to no file")
+            yield Document(str(path), b"", skip_reason="it is a link that leads to no file")
         else:
             content = _read(path, limit, discovered=True)
             if manifests and is_encrypted(content):
-                yield Document(str(path), b"", gap=ENCRYPTED)
+                yield Document(str(path), b"", skip_reason=ENCRYPTED)
                 continue
             text = _unpack_text(content, str(path), limit)
             # A CI pipeline may save a snapshot in the checkout. Its objects are not manifests.
@@ -232,7 +236,7 @@ def _read_example(name: str) -> Document:
             "no-such-example", f"there is no example {name!r}", hint=f"examples: {examples}"
         )
     content = (_EXAMPLES / file).read_bytes()
-    return Document(f"{EXAMPLE}{name}", content)
+    return Document(f"{EXAMPLE_PREFIX}{name}", content)
 
 
 def _strip_gz_suffix(name: str) -> str:
@@ -294,10 +298,10 @@ def _unpack_text(content: bytes, name: str, limit: ByteBudget) -> bytes:
             f"{name}: this is an archive inside another one",
             hint="unpack it first",
         )
-    return in_utf_8(content, name)
+    return to_utf_8(content, name)
 
 
-def in_utf_8(content: bytes, name: str) -> bytes:
+def to_utf_8(content: bytes, name: str) -> bytes:
     """Convert text to UTF-8 without a byte order mark. Raises KschedxError if it is no text."""
     for start, program in _BINARY_ENCRYPTIONS.items():
         if content.startswith(start):

@@ -195,7 +195,7 @@ class _Reader:
             texts = msgspec.json.decode(column.values, type=list[msgspec.Raw])
             _require_same_length(texts, uses)
             size = sum(map(mul, map(len, texts), uses))
-        self._limit.take(size, self._file)
+        self._limit.charge_bytes(size, self._file)
         return msgspec.json.decode(column.values, type=list[cls])
 
     def _decode_lists(
@@ -205,7 +205,7 @@ class _Reader:
         if sum(lengths) > self._max_rows:
             raise ValueError("lengths do not match the items")
         weighted_lengths = lengths if uses is None else map(mul, lengths, uses)
-        self._limit.take(BYTES_PER_VALUE * sum(weighted_lengths), self._file)
+        self._limit.charge_bytes(BYTES_PER_VALUE * sum(weighted_lengths), self._file)
         item_uses: _Uses = None
         if uses is not None:
             _require_same_length(lengths, uses)
@@ -230,12 +230,12 @@ class _Reader:
         count = _require_same_length(*rows_by_field.values())
         names = cls.__struct_fields__
         defaults = cls()
-        self._limit.take(BYTES_PER_VALUE * len(names) * count, self._file)
+        self._limit.charge_bytes(BYTES_PER_VALUE * len(names) * count, self._file)
         columns = [
             rows_by_field.get(name) or repeat(getattr(defaults, name), count) for name in names
         ]
         if issubclass(cls, Object):  # Pod and Node take only keyword arguments.
-            self._limit.take(_OBJECT_BYTES * count, self._file)
+            self._limit.charge_bytes(_OBJECT_BYTES * count, self._file)
             return [
                 cls(metadata=metadata, spec=spec, status=status)
                 for metadata, spec, status in zip(*columns, strict=True)

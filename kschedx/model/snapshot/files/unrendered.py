@@ -1,9 +1,10 @@
 """Detection of kustomizations, Helm charts and helmfiles, which must be rendered first.
 
 A folder that a user asks to check may mix *plain* manifests, which can be applied as they are, with
-templates and patches, which only a tool such as helm or kustomize can turn into manifests. `split`
-separates the two. The other functions find the files that mark a chart, kustomization or helmfile,
-and the objects with which Flux and Argo CD *declare* that one of these is to be built and deployed.
+templates and patches, which only a tool such as helm or kustomize can turn into manifests.
+`split_plain_and_unrendered` separates the two. The other functions find the files that mark a
+chart, kustomization or helmfile, and the objects with which Flux and Argo CD *declare* that one of
+these is to be built and deployed.
 
 Upstream: kustomize api/konfig/general.go (the names of a kustomization file); Helm's Chart.yaml.
 """
@@ -77,7 +78,7 @@ class Unrendered(Record):
         return is_same_input and has_same_reason and not self.lacks_program
 
     @property
-    def arguments(self) -> tuple[str, ...]:
+    def render_command(self) -> tuple[str, ...]:
         """The command that renders the folder; empty if there is none, or it has just failed."""
         if self.why and not self.lacks_program:
             return ()
@@ -91,9 +92,8 @@ class Unrendered(Record):
     @property
     def advice_for_base(self) -> str:
         """What the user can do if this unrendered input was given as --base."""
-        return (
-            f"Write the output of {' '.join(self.arguments[:2])} to a file, and give that as --base"
-        )
+        tool = " ".join(self.render_command[:2])
+        return f"Write the output of {tool} to a file, and give that as --base"
 
 
 def _without_positions(message: str) -> str:
@@ -189,7 +189,7 @@ def _start_of(path: Path) -> bytes:
     return b""
 
 
-def split(
+def split_plain_and_unrendered(
     documents: Iterable[Document], read: Callable[[Document], dict[str, Any]] | None = None
 ) -> tuple[list[Document], list[Unrendered]]:
     """Separate plain manifests from kustomizations and Helm charts, and return both lists.

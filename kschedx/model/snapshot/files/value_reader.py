@@ -32,7 +32,7 @@ def type_from_path(document: Document) -> tuple[str, str]:
 
     They are the defaults for the objects in the file. Both are "" if the path implies none.
     """
-    place = document.place
+    place = document.bundle_entry
     return ("", "") if place is None else (place.kind.api_version, place.kind.kind)
 
 
@@ -113,7 +113,7 @@ class ValueReader:
         stated_kind = _string_or_empty(value.get("kind"))
         items = value.get("items")
         if isinstance(items, list) and (stated_kind.endswith(LIST_KIND) or not stated_kind):
-            self._builder.annotate(value.get("metadata"))
+            self._builder.read_list_annotations(value.get("metadata"))
             # kubectl writes the kind after the items, and YAML that ends early is still valid.
             if self._from_yaml and list(value) == ["apiVersion", "items"]:
                 self._builder.mark_cut_off(self._start, 'no "kind: List" follows its items')
@@ -156,7 +156,7 @@ class ValueReader:
                 "no-kind", f"{self._source(value)}: not a Kubernetes object: it has no kind"
             )
         if not kind.endswith(LIST_KIND):
-            self._builder.add_other(api_version, kind, value, self._source(value))
+            self._builder.add_unknown_kind(api_version, kind, value, self._source(value))
 
 
 def _string_or_empty(value: Any) -> str:

@@ -22,7 +22,7 @@ from kschedx.model.snapshot.files.yaml_values import (
     MAX_DEPTH,
     YamlDocument,
     parse_fragment,
-    resolve,
+    resolve_scalar,
 )
 
 _HEAD: Final = b"apiVersion: v1\nitems:\n"
@@ -71,8 +71,8 @@ class _NotADumpError(Exception):
 def parse_dump(content: bytes) -> YamlDocument | None:
     """Parse a List that kubectl has written. Return None for any other text, or invalid YAML.
 
-    The result equals that of `yaml_values.documents` with `as_written`. Parts of the value are
-    shared, so it must not be edited.
+    The result equals that of `yaml_values.documents` with `without_added_annotations`. Parts of the
+    value are shared, so it must not be edited.
     """
     if content.startswith(_HEAD.replace(b"\n", b"\r\n")) and b"\r\r" not in content:
         content = content.replace(b"\r\n", b"\n")  # PowerShell writes these line breaks.
@@ -146,7 +146,7 @@ class _BlockParser:
                     value = self.parse(block, len(spaces))
             elif plain:
                 # Unquoted text may also be a number, a boolean or null.
-                value = plain if isinstance(resolve(plain), str) else None
+                value = plain if isinstance(resolve_scalar(plain), str) else None
             else:
                 value = quoted[1:-1] if quoted else int(integer)
             if value is not None:

@@ -24,8 +24,8 @@ import yaml
 from kschedx.base.errors import KschedxError
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record
-from kschedx.model.snapshot.files.convert import BOOLEAN_WORDS, Written, usual_text
-from kschedx.model.snapshot.files.sources import documents as source_documents
+from kschedx.model.snapshot.files.convert import BOOLEAN_WORDS, WrittenScalar, usual_spelling
+from kschedx.model.snapshot.files.sources import load_documents as source_documents
 
 MAX_DEPTH: Final = 200
 MAX_ALIASED: Final = 1_000_000
@@ -76,7 +76,7 @@ LOADER: Final = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 
 
 @lru_cache(maxsize=16384)
-def resolve(text: str) -> Scalar:
+def resolve_scalar(text: str) -> Scalar:
     """Return the value of an unquoted YAML scalar. Infinity and NaN are returned as floats."""
     if text in _KEYWORDS:
         return _KEYWORDS[text]
@@ -154,8 +154,8 @@ def documents(
 
     By default, the last of several duplicate keys wins. With `unique_keys`, a duplicate key is an
     error, as in upstream's strict mode. With `as_written`, unquoted keys such as 1.10 keep their
-    spelling, and unquoted values may be returned as `Written` objects. With `boolean_words`, an
-    unquoted value such as yes or off is a boolean, as for kubectl and Helm. Raises KschedxError
+    spelling, and unquoted values may be returned as `WrittenScalar` objects. With `boolean_words`,
+    an unquoted value such as yes or off is a boolean, as for kubectl and Helm. Raises KschedxError
     with the line of anything that is not valid.
     """
     reader = _Reader(text, name, unique_keys=unique_keys, as_written=as_written)
@@ -164,7 +164,7 @@ def documents(
 
 
 def parse_fragment(text: str, max_depth: int) -> Any:
-    """Parse a piece of a YAML document, as `documents` does with `as_written`.
+    """Parse a piece of a YAML document, as `load_documents` does with `as_written`.
 
     Raises KschedxError. Aliases are refused, because their limit applies to the whole file.
     """
@@ -259,7 +259,9 @@ class _Reader:
             self._line = _line(event)
         text: str = event.value
         unquoted = event.implicit[0]
-        value = self.words.get(text, resolve(text)) if unquoted else self._resolve_tagged(event)
+        value = (
+            self.words.get(text, resolve_scalar(text)) if unquoted else self._resolve_tagged(event)
+        )
         if isinstance(value, float) and not math.isfinite(value):
             raise self._error(event, f"{text} is not a valid number in JSON")
         if self._at_key and text == "<<" and (unquoted or event.tag == f"{_TAG}merge"):
@@ -267,12 +269,12 @@ class _Reader:
             self._at_key = False
             return
         # With `as_written`, a number or boolean keeps its spelling, since a string may be meant.
-        result: Scalar | Written = value
+        result: Scalar | WrittenScalar = value
         if unquoted and self._as_written and isinstance(value, int | float):
             if self._at_key:
                 result = text
-            elif usual_text(value) != text:
-                result = Written(text, value)
+            elif usual_spelling(value) != text:
+                result = WrittenScalar(text, value)
         self._add_value(result, 1, event, event.anchor)
 
     def _resolve_tagged(self, event: yaml.ScalarEvent) -> Scalar:
@@ -281,7 +283,11 @@ class _Reader:
         tag = event.tag or ""
         types = _TAGGED_TYPES.get(tag)
         if types is not None:
-            value = BOOLEAN_WORDS.get(text, resolve(text)) if bool in types else resolve(text)
+            value = (
+                BOOLEAN_WORDS.get(text, resolve_scalar(text))
+                if bool in types
+                else resolve_scalar(text)
+            )
             if type(value) not in types:
                 raise self._error(event, f"{text[:60]!r} is not a valid !!{tag.removeprefix(_TAG)}")
             return value
@@ -339,7 +345,7 @@ class _Reader:
         if value is None or isinstance(value, dict | list):
             what = "null" if value is None else "a mapping or a list"
             raise self._error(event, f"a key cannot be {what}")
-        value = value.text if isinstance(value, Written) else value  # from an alias
+        value = value.text if isinstance(value, WrittenScalar) else value  # from an alias
         key = value if isinstance(value, str) else repr(value)
         if isinstance(value, bool):
             key = key.lower()
@@ -373,7 +379,7 @@ class _Reader:
         nearby = lines[max(line - 2, 0) : line + 1]
         if any("{{" in text for text in nearby):
             template_lines = (number for number, text in enumerate(lines, 1) if "{{" in text)
-            return not_rendered(self._name, next(template_lines, line))
+            return not_rendered_error(self._name, next(template_lines, line))
         return KschedxError("not-yaml", f"{self._name}, line {line}: not YAML: {problem}")
 
     def parser_error(self, error: yaml.YAMLError) -> KschedxError:
@@ -386,7 +392,7 @@ class _Reader:
         return self._error_at_line(line, str(getattr(error, "reason", "unreadable")))
 
 
-def not_rendered(name: str, line: int) -> KschedxError:
+def not_rendered_error(name: str, line: int) -> KschedxError:
     """Return the error for a file that is an unrendered template instead of YAML."""
     return KschedxError(
         "template-not-rendered",

@@ -33,7 +33,7 @@ from kschedx.base.record import Record
 from kschedx.model.snapshot.files.parts import PART_BYTES
 from kschedx.model.snapshot.live.credentials import Login
 from kschedx.model.snapshot.live.kubeconfig import ClusterEntry, ResolvedContext
-from kschedx.model.snapshot.live.proxies import PORTS, proxy_for
+from kschedx.model.snapshot.live.proxies import DEFAULT_PORTS, proxy_for
 
 if TYPE_CHECKING:
     from kubernetes.client.rest import RESTClientObject
@@ -308,7 +308,7 @@ def _parse_url(url: str, schemes: Collection[str]) -> SplitResult | None:
 
 
 def _port(address: SplitResult) -> int:
-    return address.port or PORTS[address.scheme]
+    return address.port or DEFAULT_PORTS[address.scheme]
 
 
 def _without_user(address: SplitResult) -> str:
@@ -339,7 +339,7 @@ def _describe_failure(error: Exception) -> str:
 def _proxy(target: ResolvedContext, server: SplitResult) -> SplitResult | None:
     """Return the proxy to use for the server, if any. Raises KschedxError if it is invalid."""
     url = target.server.proxy_url or proxy_for(server, os.environ)
-    proxy = _parse_url(url, PORTS)
+    proxy = _parse_url(url, DEFAULT_PORTS)
     if url and proxy is None:
         raise _invalid_proxy_error(target)
     return proxy

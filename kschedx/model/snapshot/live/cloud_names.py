@@ -7,7 +7,7 @@ suggests need fewer placeholders. `CLOUDS` says where each cloud's tools put the
 
 from itertools import pairwise
 
-from kschedx.model.ecosystem.clouds import CLOUDS, Names, names_in
+from kschedx.model.ecosystem.clouds import CLOUDS, Names, extract_names
 from kschedx.model.snapshot.live.kubeconfig import ResolvedContext
 
 
@@ -17,9 +17,9 @@ def cloud_names(target: ResolvedContext) -> dict[str, Names]:
     The arguments and variables of a credentials plugin may be secret, so only those that `CLOUDS`
     asks for are returned.
     """
-    if not target.entries:
+    if not target.entry_names:
         return {}
-    entry_names = dict(target.entries)
+    entry_names = dict(target.entry_names)
     entry_names["user/cluster"] = f"{entry_names['user']}/{entry_names['cluster']}"
     plugin_settings: dict[str, str] = {}
     plugin = target.user.exec
@@ -33,4 +33,4 @@ def cloud_names(target: ResolvedContext) -> dict[str, Names]:
         for variable in plugin.env:
             plugin_settings[variable.name] = variable.value
     texts = plugin_settings | entry_names
-    return {cloud.name: names_in(texts, cloud.in_kubeconfig) for cloud in CLOUDS}
+    return {cloud.name: extract_names(texts, cloud.kubeconfig_sources) for cloud in CLOUDS}

@@ -22,7 +22,7 @@ from urllib.parse import quote
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record
 from kschedx.model.snapshot.live.kubeconfig import ExecConfig, ResolvedContext, User
-from kschedx.model.snapshot.live.kuberc import require_allowed
+from kschedx.model.snapshot.live.kuberc import require_plugin_allowed
 from kschedx.model.snapshot.live.plugin import PluginError, run_plugin
 
 _TOKEN_FILE_SECONDS: Final = 50.0
@@ -193,7 +193,7 @@ def _credentials_from_plugin(plugin: ExecConfig, target: ResolvedContext) -> Cre
     """Run a credentials plugin, if the user's kuberc allows it. Raises KschedxError on failure."""
     shown = target.shown
     try:
-        require_allowed(plugin.command, target.kuberc)
+        require_plugin_allowed(plugin.command, target.kuberc)
         status = run_plugin(plugin, target.server)
     except PluginError as error:
         _raise_no_credentials(

@@ -20,7 +20,7 @@ from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
 from kschedx.model.api.meta import DEFAULT_NAMESPACE, Struct
 from kschedx.model.snapshot.files.convert import WrongTypeError, convert
-from kschedx.model.snapshot.files.sources import in_utf_8
+from kschedx.model.snapshot.files.sources import to_utf_8
 from kschedx.model.snapshot.files.yaml_values import documents
 
 _DEFAULT_PATH: Final = "~/.kube/config"
@@ -163,7 +163,7 @@ class ResolvedContext(Record):
     user: User
     shown: str
     """Name of the cluster in messages, such as "context prod"."""
-    entries: tuple[tuple[str, str], ...] = ()
+    entry_names: tuple[tuple[str, str], ...] = ()
     """The names of the kubeconfig entries that identify the server, such as ("cluster", "prod").
 
     The keys are "cluster", "user" and "context". With --cluster the context is left out, because it
@@ -277,7 +277,7 @@ class Kubeconfig:
                 server=self._clusters.get(cluster, ClusterEntry()),
                 user=self._users.get(user, User()) if user else User(),
                 shown="the cluster of --server" if overrides.server.server else shown,
-                entries=() if overrides.server.server else entries,
+                entry_names=() if overrides.server.server else entries,
             )
         )
         if not target.server.server:
@@ -343,7 +343,7 @@ def _read_file(path: Path) -> _File:
     The error leaves out the parser's message, which may quote a password.
     """
     try:
-        text = in_utf_8(path.read_bytes(), str(path)).decode()
+        text = to_utf_8(path.read_bytes(), str(path)).decode()
         contents = [document.value for document in documents(text, str(path))]
         content = contents[0] if contents else None
         file = convert({} if content is None else content, _File)

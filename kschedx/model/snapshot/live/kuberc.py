@@ -17,7 +17,7 @@ from typing import Final, TypeVar
 from kschedx.base.errors import KschedxError
 from kschedx.model.api.meta import Struct
 from kschedx.model.snapshot.files.convert import WrongTypeError, convert
-from kschedx.model.snapshot.files.sources import in_utf_8
+from kschedx.model.snapshot.files.sources import to_utf_8
 from kschedx.model.snapshot.files.yaml_values import documents
 from kschedx.model.snapshot.live.plugin import PluginError
 
@@ -63,7 +63,7 @@ class _Defaults(_Preference, frozen=True):
 T = TypeVar("T", bound=_Preference)
 
 
-def require_allowed(command: str, named: str) -> None:
+def require_plugin_allowed(command: str, named: str) -> None:
     """Raise PluginError unless the kuberc allows the credentials plugin `command` to run.
 
     `named` is the path given with --kuberc, or empty.
@@ -128,7 +128,7 @@ def _read_preference(path: str, settings_type: type[T]) -> T | None:
     If the file has no Preference, all settings are empty.
     """
     try:
-        text = in_utf_8(Path(path).read_bytes(), path).decode()
+        text = to_utf_8(Path(path).read_bytes(), path).decode()
         for document in documents(text, path):
             settings = convert(document.value or {}, settings_type)
             if settings.kind == "Preference":

@@ -40,14 +40,14 @@ from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record
 from kschedx.base.words import OnProgress, no_progress
 from kschedx.model.api.event import Event
-from kschedx.model.api.lease import NODE_LEASES, Lease
+from kschedx.model.api.lease import NODE_LEASE_NAMESPACE, Lease
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.optional import DEVICE_TAINT_RULE
 from kschedx.model.api.other_object import OtherObject
 from kschedx.model.api.pod import Pod
-from kschedx.model.snapshot.files.old_versions import is_old
-from kschedx.model.snapshot.files.parts import PART_BYTES, NotInPartsError, Parts
+from kschedx.model.snapshot.files.old_versions import may_need_conversion
+from kschedx.model.snapshot.files.parts import PART_BYTES, ListParts, NotStreamableError
 from kschedx.model.snapshot.files.sources import Document
 from kschedx.model.snapshot.kept_originals import KeptOriginals
 from kschedx.model.snapshot.kinds import Kind
@@ -58,11 +58,11 @@ from kschedx.model.snapshot.live.client import (
     HttpResponse,
     NoAnswerError,
 )
-from kschedx.model.snapshot.managed_fields import SUMMARIES
-from kschedx.model.snapshot.other_objects import reduced
+from kschedx.model.snapshot.managed_fields import MANAGED_FIELDS_SUMMARIZERS
+from kschedx.model.snapshot.other_objects import reduce_to_other_object
 from kschedx.model.snapshot.snapshot import key_of
 
-ESSENTIAL: Final[tuple[type[Object], ...]] = (Pod, Node)
+ESSENTIAL_KINDS: Final[tuple[type[Object], ...]] = (Pod, Node)
 """Kinds without which scheduling cannot be evaluated at all."""
 PAGE_ITEMS: Final = 500
 MAX_PAGE_BYTES: Final = 2**30
@@ -87,7 +87,7 @@ It is a separate limit because a broken conversion webhook can make every attemp
 """
 MAX_TIMEOUTS: Final = 3
 """Number of timeouts after which a request is not repeated again."""
-MAX_NEAR_ITEMS: Final = 5000
+MAX_SELECTED_ITEMS: Final = 5000
 """Maximum number of objects that one request for Warnings or for owners returns."""
 MAX_DELAY_SECONDS: Final = 60.0
 
@@ -109,14 +109,16 @@ _VERSIONS: Final[Mapping[str, tuple[str, ...]]] = {
     "resource.k8s.io": ("v1", "v1beta2", "v1beta1", "v1alpha3"),
 }
 """Versions to try for each API group, newest first. Other groups have only one version."""
-_SELECTORS: Final[Mapping[type[Object], str]] = {Lease: f"metadata.namespace!={NODE_LEASES}"}
+_SELECTORS: Final[Mapping[type[Object], str]] = {
+    Lease: f"metadata.namespace!={NODE_LEASE_NAMESPACE}"
+}
 """Field selectors that leave out objects that are not needed: every node has a Lease."""
 
 # The values of `ListResult.reason`. Users see them in notes such as "forbidden: events".
 FORBIDDEN: Final = "forbidden"
 _NOT_SERVED: Final = "not served"
-FAILED: Final = "not read, because the server failed to list them"
-CUT: Final = f"read only the first {MAX_NEAR_ITEMS:,}"
+LIST_FAILED: Final = "not read, because the server failed to list them"
+LIST_TRUNCATED: Final = f"read only the first {MAX_SELECTED_ITEMS:,}"
 
 _LIST_FAILURE_CODES: Final = ("api-failed", "api-busy", "api-timeout")
 """Codes of the errors that only leave one kind unread, unless it is pods or nodes."""
@@ -124,7 +126,7 @@ _LIST_FAILURE_CODES: Final = ("api-failed", "api-busy", "api-timeout")
 _METADATA_ONLY: Final = "application/json;as=PartialObjectMetadataList;v=v1;g=meta.k8s.io"
 
 T = TypeVar("T")
-Names = Sequence[tuple[str, str]]
+NamespacedNames = Sequence[tuple[str, str]]
 """A sequence of (namespace, name) pairs. The namespace is "" for cluster-scoped objects."""
 
 
@@ -155,7 +157,7 @@ class ListResult(Record):
     objects: Mapping[str, Object] | None
     """The objects by key, or None if they could not be read."""
     reason: str = ""
-    """Why objects are missing, such as "forbidden"; `CUT` if only some were read."""
+    """Why objects are missing, such as "forbidden"; `LIST_TRUNCATED` if only some were read."""
     namespace: str = ""
     """Namespace that was listed; empty for all namespaces."""
 
@@ -197,7 +199,7 @@ def read_names(
     *,
     pending: bool = False,
     namespace: str = "",
-) -> Names:
+) -> NamespacedNames:
     """List the namespaces and names of all objects of a kind, fetching only their metadata.
 
     `seconds` is the timeout of each request, and `pending` selects only Pending pods. The result is
@@ -239,7 +241,7 @@ class Lister:
         self.served: discovery.Discovery | None = None
         """The kinds that the server serves; None until `discover` has succeeded."""
         self._kept_originals = KeptOriginals()
-        self.originals = self._kept_originals.by_place
+        self.originals = self._kept_originals.by_key
         """The listed objects with all their fields, for `Snapshot.originals`."""
 
     @property
@@ -314,9 +316,9 @@ class Lister:
                 if reason == FORBIDDEN:
                     break
             except KschedxError as error:
-                if kind.source in ESSENTIAL or error.code not in _LIST_FAILURE_CODES:
+                if kind.source in ESSENTIAL_KINDS or error.code not in _LIST_FAILURE_CODES:
                     raise
-                return ListResult(kind, None, FAILED)
+                return ListResult(kind, None, LIST_FAILED)
         if (kind.custom or kind.source is DEVICE_TAINT_RULE) and reason != FORBIDDEN:
             # The CRD is not installed or the feature is off, so no such object can exist.
             return ListResult(kind, {})
@@ -328,7 +330,7 @@ class Lister:
         """List the Events or the custom objects that a field selector matches. Never raises.
 
         Without `all_pages`, only one request is sent. If more objects exist, the result's reason is
-        `CUT`.
+        `LIST_TRUNCATED`.
         """
         path = kind.path("", namespace)
         selection = {"fieldSelector": selector} if selector else {}
@@ -336,14 +338,14 @@ class Lister:
             if all_pages:
                 objects = self._read_pages(path, {"limit": PAGE_ITEMS, **selection}, kind)
                 return ListResult(kind, objects, "", namespace)
-            page_path = f"{path}?{urlencode({'limit': MAX_NEAR_ITEMS, **selection})}"
+            page_path = f"{path}?{urlencode({'limit': MAX_SELECTED_ITEMS, **selection})}"
             decode = partial(self._decode_whole_response, kind=kind, old=False)
             meta, objects = self._get(page_path, decode, MAX_CUSTOM_TRIES)
-            return ListResult(kind, objects, CUT if meta.continue_ else "", namespace)
+            return ListResult(kind, objects, LIST_TRUNCATED if meta.continue_ else "", namespace)
         except _UnreadableError as error:
             return ListResult(kind, None, str(error), namespace)
         except (_ExpiredError, KschedxError):
-            return ListResult(kind, None, FAILED, namespace)
+            return ListResult(kind, None, LIST_FAILED, namespace)
 
     def _read_list(self, path: str, kind: Kind, name: str) -> Mapping[str, Object]:
         """Read a whole list, and start again if it expires. An empty `name` means all objects."""
@@ -365,7 +367,7 @@ class Lister:
     def _read_pages(self, path: str, query: Mapping[str, Any], kind: Kind) -> Mapping[str, Object]:
         """Follow a list's continue tokens to its last page, and return all objects by key."""
         objects: dict[str, Object] = {}
-        old = is_old(path.removeprefix("/apis/").rpartition("/")[0])
+        old = may_need_conversion(path.removeprefix("/apis/").rpartition("/")[0])
         # The server's cache may ignore the limit, and send the whole list in one response.
         decode = (
             self._decode_streaming if "resourceVersion" in query else self._decode_whole_response
@@ -411,7 +413,7 @@ class Lister:
             return self._decode_page(b"".join((parts.start, part, b"}")), kind, old=old)[1]
 
         listener = self._listener if kind.source is Pod else None
-        parts = Parts(chain((answer.body,), answer.more), decode)
+        parts = ListParts(chain((answer.body,), answer.more), decode)
         try:
             for items in parts:
                 objects.update(items)
@@ -420,7 +422,7 @@ class Lister:
                 self._progress(kind.plural, len(objects), 0)
                 if listener is not None:
                     listener.add(cast("Mapping[str, Pod]", items), self._version)
-        except (NotInPartsError, NoAnswerError) as error:
+        except (NotStreamableError, NoAnswerError) as error:
             if listener is not None:
                 listener.discard()
             # On a slow connection, the server ends a long response after a minute. Start again
@@ -439,7 +441,10 @@ class Lister:
         if kind.source is OtherObject:  # a custom kind for which kschedx has no type
             plain = _page_decoder(dict)(body)
             names = (kind.plural, *kind.short)
-            others = (reduced(kind.api_version, kind.kind, listed, names) for listed in plain.items)
+            others = (
+                reduce_to_other_object(kind.api_version, kind.kind, listed, names)
+                for listed in plain.items
+            )
             return plain.metadata, {key_of(other): other for other in others if other}
         try:
             # Most lists are empty, and the decoder for a kind takes long to build.
@@ -462,8 +467,12 @@ class Lister:
             return head.metadata, snapshot.all(kind.type)
         keys = [kind.key(item.metadata.name, item.metadata.namespace) for item in page.items]
         items = page.items
-        if kind.type in SUMMARIES:  # keep the facts that only the raw managedFields have
-            items = tuple(map(SUMMARIES[kind.type], items, _decode_raw_page(body).items))
+        if (
+            kind.type in MANAGED_FIELDS_SUMMARIZERS
+        ):  # keep the facts that only the raw managedFields have
+            items = tuple(
+                map(MANAGED_FIELDS_SUMMARIZERS[kind.type], items, _decode_raw_page(body).items)
+            )
         if kind.is_kept_whole:
             for key, item, raw in zip(keys, items, _decode_raw_page(body).items, strict=True):
                 self._kept_originals.add((kind.type, key), item, raw)

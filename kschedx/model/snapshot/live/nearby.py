@@ -1,8 +1,8 @@
 """Reads from a live cluster the Events and the custom owners that may explain a user's question.
 
 For `kschedx why prod/api-7`, these are the pod's Events, the Warnings in "prod", and any custom
-resource that owns the pod. `with_nearby` adds them to a snapshot that already has the pods and
-workloads. In this module, the namespace "" stands for all namespaces.
+resource that owns the pod. `with_events_and_owners` adds them to a snapshot that already has the
+pods and workloads. In this module, the namespace "" stands for all namespaces.
 
 The API server does not cache Events. Even with a field selector, each list request reads all Events
 of its namespace from etcd. So only namespaces in which something is wrong are queried.
@@ -42,10 +42,10 @@ from kschedx.base.record import replace
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.event import Event
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
-from kschedx.model.api.lease import NODE_LEASES, Lease
+from kschedx.model.api.lease import NODE_LEASE_NAMESPACE, Lease
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
-from kschedx.model.api.pod import MIRROR, Pod
+from kschedx.model.api.pod import MIRROR_POD_ANNOTATION, Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.daemonset import DaemonSet
@@ -59,14 +59,14 @@ from kschedx.model.snapshot.events import (
     SCALING,
     TRIGGERED_SCALE_UP,
     event_subjects,
-    short_workloads,
     with_relevant_events,
+    workloads_lacking_pods,
 )
 from kschedx.model.snapshot.kinds import BY_TYPE, POD_OWNERS, find_kind
 from kschedx.model.snapshot.live.lister import FORBIDDEN, Lister, ListResult
 from kschedx.model.snapshot.live.owners import NamedTarget, custom_kinds_called, with_custom_owners
 from kschedx.model.snapshot.live.threads import in_parallel
-from kschedx.model.snapshot.other_objects import without_unrelated
+from kschedx.model.snapshot.other_objects import without_unrelated_custom_objects
 from kschedx.model.snapshot.snapshot import Snapshot
 
 _MAX_PARALLEL: Final = 6
@@ -105,7 +105,7 @@ class EventScope(NamedTuple):
     preemptor: str = ""
     """The target of `preempt`. If it is a workload without a Pending pod, its victims are read."""
 
-    def parts(self, snapshot: Snapshot) -> NamedTarget:
+    def parse_target(self, snapshot: Snapshot) -> NamedTarget:
         """Split the target into its kind, namespace and name."""
         target = self.target or ""
         # A bare name such as "web" may be that of a workload or a node, and not of a pod.
@@ -125,15 +125,15 @@ class EventScope(NamedTuple):
         return NamedTarget(first, namespace, rest[-1])
 
 
-def with_nearby(snapshot: Snapshot, lister: Lister, scope: EventScope) -> Snapshot:
+def with_events_and_owners(snapshot: Snapshot, lister: Lister, scope: EventScope) -> Snapshot:
     """Return the snapshot with the Events and the owners of the pods and workloads in `scope`.
 
     A request that fails or is cut off adds a note to the snapshot instead of raising an error.
     """
-    target = scope.parts(snapshot)
+    target = scope.parse_target(snapshot)
     kind_word, namespace, name = NamedTarget("", "", "") if scope.everything else target
     # "Troubled" objects are Pending pods, and workloads that have too few pods.
-    lacking_pods = short_workloads(snapshot) if snapshot.read(Pod) else []
+    lacking_pods = workloads_lacking_pods(snapshot) if snapshot.read(Pod) else []
     troubled = [*(pod for pod in snapshot.all(Pod).values() if pod.pending), *lacking_pods]
     subjects = _find_subjects(snapshot, troubled, kind_word, namespace, name)
     names_custom_kind = any(custom_kinds_called(kind_word, lister))
@@ -173,7 +173,7 @@ def with_nearby(snapshot: Snapshot, lister: Lister, scope: EventScope) -> Snapsh
         snapshot = replace(snapshot, notes=(*snapshot.notes, note))
     snapshot = with_relevant_events(snapshot)
     if not scope.target:
-        snapshot, _ = without_unrelated(snapshot)
+        snapshot, _ = without_unrelated_custom_objects(snapshot)
     return snapshot
 
 
@@ -204,7 +204,7 @@ def _with_preemption_events(snapshot: Snapshot, lister: Lister, scope: EventScop
     """
     if not scope.preemptor:
         return snapshot
-    kind_word, namespace, name = EventScope(scope.namespace, scope.preemptor).parts(snapshot)
+    kind_word, namespace, name = EventScope(scope.namespace, scope.preemptor).parse_target(snapshot)
     subjects = _find_subjects(snapshot, (), kind_word, namespace, name)
     pods = [item for item in subjects if isinstance(item, Pod)]
     names_a_pod = any(pod.name == name for pod in pods)
@@ -227,13 +227,17 @@ def _with_removed_nodes(snapshot: Snapshot, lister: Lister) -> Snapshot:
         return snapshot
     events = (lister.select(_EVENT_KIND, "default", "reason=RemovingNode").objects or {}).values()
     removals = sorted(
-        (event.seen_at, event.involved_object.name) for event in events if isinstance(event, Event)
+        (event.last_seen_at, event.involved_object.name)
+        for event in events
+        if isinstance(event, Event)
     )
     missing_nodes = [name for _, name in removals if name not in snapshot.all(Node)]
     leases: Iterable[Object] = ()
     if missing_nodes or not snapshot.all(Node):
         selector = f"metadata.name={missing_nodes[-1]}" if missing_nodes else ""
-        leases = (lister.select(BY_TYPE[Lease], NODE_LEASES, selector).objects or {}).values()
+        leases = (
+            lister.select(BY_TYPE[Lease], NODE_LEASE_NAMESPACE, selector).objects or {}
+        ).values()
     return snapshot.with_objects([*events, *leases])
 
 
@@ -251,7 +255,7 @@ def _with_scaling_events(snapshot: Snapshot, lister: Lister) -> Snapshot:
 
 def with_creation_failures(snapshot: Snapshot, lister: Lister) -> Snapshot:
     """Add the FailedCreate Events of workloads that lack pods and have no condition to say why."""
-    lacking_pods = short_workloads(snapshot) if snapshot.read(Pod) else []
+    lacking_pods = workloads_lacking_pods(snapshot) if snapshot.read(Pod) else []
     rolling_out = (
         daemon_set
         for daemon_set in snapshot.all(DaemonSet).values()
@@ -421,7 +425,10 @@ def _read_events(
     both objects and a reason was cut off.
     """
     # The Events of a static pod have another UID than its mirror pod, so no UID can select them.
-    uids = {"" if MIRROR in item.metadata.annotations else item.metadata.uid for item in waiting}
+    uids = {
+        "" if MIRROR_POD_ANNOTATION in item.metadata.annotations else item.metadata.uid
+        for item in waiting
+    }
     if len(uids) > _MAX_REQUESTS_BY_UID or "" in uids:
         yield lister.select(_EVENT_KIND, namespace, all_pages=True)
         return

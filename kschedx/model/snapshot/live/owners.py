@@ -15,7 +15,7 @@ from kschedx.base.words import join_names
 from kschedx.model.api.event import Event
 from kschedx.model.api.meta import Object
 from kschedx.model.api.other_object import OtherObject
-from kschedx.model.snapshot.kinds import OPERATED, POD_OWNERS, find_kind
+from kschedx.model.snapshot.kinds import OPERATOR_KINDS, POD_OWNERS, find_kind
 from kschedx.model.snapshot.live.lister import FORBIDDEN, Lister
 from kschedx.model.snapshot.other_objects import is_custom
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -142,7 +142,7 @@ def custom_kinds_called(word: str, lister: Lister) -> Iterator[str]:
 
     A kind whose status kschedx reads into a type of its own, such as Volcano's Job, is left out.
     """
-    if find_kind(word) in (None, *OPERATED):
+    if find_kind(word) in (None, *OPERATOR_KINDS):
         yield from (f"{kind.kind}.{kind.groups[0]}" for kind in lister.custom_kinds(word))
 
 
@@ -162,5 +162,5 @@ def _custom_owner_references(items: Iterable[Object], snapshot: Snapshot) -> Ite
             if kind is not None and kind.type in POD_OWNERS:
                 if workload := snapshot.get(kind.type, f"{item.namespace}/{owner.name}"):
                     to_visit.append(workload)
-            elif is_custom(owner.api_version) and kind in (None, *OPERATED):
+            elif is_custom(owner.api_version) and kind in (None, *OPERATOR_KINDS):
                 yield _Reference(qualified_kind, item.namespace, owner.name)

@@ -1,8 +1,8 @@
 """Runs a credentials plugin: the `exec` field of a user in a kubeconfig.
 
 A plugin, such as `aws eks get-token`, prints the token or certificate with which kschedx logs in.
-`run_plugin` starts the program and checks its output. If the plugin fails, `plain_words` turns its
-error output into a message without secrets.
+`run_plugin` starts the program and checks its output. If the plugin fails, `sanitize_error_output`
+turns its error output into a message without secrets.
 
 Upstream: client-go plugin/pkg/client/auth/exec/exec.go (v0.35.4).
 Differences: a plugin has a time limit. Its error output is passed through only to a terminal.
@@ -168,7 +168,7 @@ def _run_process(plugin: ExecConfig, exec_info: str) -> bytes:
         if process.poll() is None:
             _kill_process(process, with_children=not may_prompt)
     errors.join(_STDERR_WAIT_SECONDS)
-    error_text = plain_words(bytes(errors.received), plugin)
+    error_text = sanitize_error_output(bytes(errors.received), plugin)
     raise PluginError(f"{problem}: {error_text}" if error_text else problem)
 
 
@@ -262,7 +262,7 @@ _HARMLESS_WORDS: Final = frozenset(
 """Words that follow "password" and the like in a sentence, as in "password expired"."""
 
 
-def plain_words(errors: bytes, plugin: ExecConfig) -> str:
+def sanitize_error_output(errors: bytes, plugin: ExecConfig) -> str:
     """Return the end of a plugin's error output as one line, with possible secrets hidden.
 
     The text may end up in a log or with an AI agent. No pattern can find every secret, so only

@@ -16,7 +16,7 @@ from urllib.parse import SplitResult
 
 from kschedx.base.lazy_regex import lazy_compile
 
-PORTS: Final = {"http": 80, "https": 443, "socks5": 1080, "socks5h": 1080}
+DEFAULT_PORTS: Final = {"http": 80, "https": 443, "socks5": 1080, "socks5h": 1080}
 """The schemes that a proxy can have, with their default ports."""
 _HOST_AND_PORT: Final = lazy_compile(r"\[([^\[\]]*)\]:([^:]*)|([^:\[\]]*):([^:]*)")
 """Pattern for "[IPv6]:port" in groups 1 and 2, or for "host:port" in groups 3 and 4."""
@@ -30,7 +30,7 @@ def proxy_for(server: SplitResult, environment: Mapping[str, str]) -> str:
 
     proxy = variable(f"{server.scheme}_proxy")
     host = server.hostname or ""
-    port = str(server.port or PORTS[server.scheme])
+    port = str(server.port or DEFAULT_PORTS[server.scheme])
     address = _parse_ip(host)
     is_local = host == "localhost" or (address is not None and address.is_loopback)
     if not proxy or is_local:

@@ -21,14 +21,14 @@ from kschedx.base.deferred import DeferredClass
 from kschedx.base.errors import RIGHTS_HINT, KschedxError
 from kschedx.base.record import replace
 from kschedx.base.words import OnProgress, no_progress
-from kschedx.model.api.cluster_autoscaler import STATUS_MAP
+from kschedx.model.api.cluster_autoscaler import STATUS_CONFIG_MAP
 from kschedx.model.api.core import ConfigMap
 from kschedx.model.api.event import Event
 from kschedx.model.api.lease import Lease
 from kschedx.model.api.meta import Object
 from kschedx.model.api.metrics import PodMetrics
 from kschedx.model.api.node import Node
-from kschedx.model.api.optional import CLUSTER_QUEUE, KUEUE_MAP, QUEUE, VOLCANO_MAP
+from kschedx.model.api.optional import CLUSTER_QUEUE, KUEUE_CONFIG_MAP, QUEUE, VOLCANO_CONFIG_MAP
 from kschedx.model.api.other_object import GenericStatus, OtherObject
 from kschedx.model.api.pod import Pod, PodSpec
 from kschedx.model.api.scheduling import KubePodGroup, KubeWorkload
@@ -36,14 +36,18 @@ from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.ecosystem.drift import DRIFT_RULES
 from kschedx.model.snapshot import kinds
 from kschedx.model.snapshot.live.lister import (
-    ESSENTIAL,
+    ESSENTIAL_KINDS,
     FORBIDDEN,
     Lister,
     ListResult,
     PodListener,
     Transport,
 )
-from kschedx.model.snapshot.live.nearby import EventScope, with_creation_failures, with_nearby
+from kschedx.model.snapshot.live.nearby import (
+    EventScope,
+    with_creation_failures,
+    with_events_and_owners,
+)
 from kschedx.model.snapshot.live.threads import in_parallel
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -66,7 +70,7 @@ _ResultsByType = dict[object, ListResult]
 def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
     cluster: Transport,
     *,
-    essential: Collection[type[Object]] = ESSENTIAL,
+    essential: Collection[type[Object]] = ESSENTIAL_KINDS,
     namespaces: Sequence[str] = (),
     default_namespace: str = "default",
     progress: OnProgress = no_progress,
@@ -89,7 +93,7 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
     version, taken_at = lister.version()
     lister.discover()
     skipped = _kinds_to_skip(lister, with_events=events is not None, with_operators=with_operators)
-    wanted = (kind for kind in kinds.ALL if not kind.only and kind.source not in _ON_DEMAND)
+    wanted = (kind for kind in kinds.ALL if not kind.only_names and kind.source not in _ON_DEMAND)
     cluster_wide = _read_all(lister, (kind for kind in wanted if kind not in skipped))
     cluster_wide |= _read_all(lister, _gang_kinds(lister, cluster_wide))
     snapshot = Snapshot(version=version, taken_at=taken_at, originals=lister.originals)
@@ -100,7 +104,7 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
     )
 
     per_namespace: list[ListResult] = []
-    if any(cluster_wide[kind].reason == FORBIDDEN for kind in ESSENTIAL):
+    if any(cluster_wide[kind].reason == FORBIDDEN for kind in ESSENTIAL_KINDS):
         per_namespace = list(_read_per_namespace(namespaces, lister, cluster_wide))
         # In a target such as "ledger/x", what looked like a namespace may be a custom kind.
         if not per_namespace and any(map(lister.custom_kinds, namespaces)):
@@ -112,7 +116,7 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
 
     # Even a command that needs no particular kind fails if not a single object was read.
     if not essential and not any(result.objects for result in results):
-        essential = ESSENTIAL
+        essential = ESSENTIAL_KINDS
     for kind in essential:
         if cluster_wide[kind].objects is None and kind not in narrowed_kinds:
             raise _forbidden_error(
@@ -126,14 +130,14 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
     if events is None:
         snapshot = with_creation_failures(snapshot, lister)
     else:
-        snapshot = with_nearby(snapshot, lister, events)
+        snapshot = with_events_and_owners(snapshot, lister, events)
     return replace(_with_gitops_applications(snapshot, lister), as_stored=True)
 
 
 def _kinds_to_skip(lister: Lister, *, with_events: bool, with_operators: bool) -> list[kinds.Kind]:
     """Return the kinds that the cluster may have, but that this command does not list."""
     skipped = []
-    for kind in kinds.OPERATED:
+    for kind in kinds.OPERATOR_KINDS:
         is_wanted = with_operators and kind.listed
         if not is_wanted and not lister.is_absent(kind):
             skipped.append(kind)
@@ -172,11 +176,11 @@ def _gang_kinds(lister: Lister, results: _ResultsByType) -> Iterator[kinds.Kind]
 def _config_map_names(results: _ResultsByType) -> Iterator[str]:
     """Yield the names of the ConfigMaps to read: schedulers' settings and autoscaler status."""
     if results[QUEUE].objects:
-        yield VOLCANO_MAP
+        yield VOLCANO_CONFIG_MAP
     if results[CLUSTER_QUEUE].objects:
-        yield KUEUE_MAP
+        yield KUEUE_CONFIG_MAP
     if results[Node].objects:
-        yield STATUS_MAP
+        yield STATUS_CONFIG_MAP
 
 
 def _read_per_namespace(

@@ -18,11 +18,11 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, replace
 from kschedx.model.api.reply import Reply
 from kschedx.model.api.served_kinds import served_kinds
-from kschedx.model.snapshot.admission.requirements import keys_in
+from kschedx.model.snapshot.admission.requirements import data_keys_in
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.live.client import ClusterConnection, HttpResponse, NoAnswerError
 
-AT_A_TIME: Final = 10
+MAX_PARALLEL_REQUESTS: Final = 10
 """The number of these requests that are sent in parallel."""
 _PATH_SEGMENT: Final = lazy_compile(r"[A-Za-z0-9][A-Za-z0-9_.:@-]{0,252}")
 """Pattern for a name that is safe as one segment of a URL path."""
@@ -54,7 +54,7 @@ def core_kind(kind: str) -> ServedKind:
     return ServedKind("/api/v1", f"{kind.lower()}s", is_namespaced=True)
 
 
-def kinds_in(cluster: ClusterConnection, api_version: str) -> dict[str, ServedKind] | None:
+def read_served_kinds(cluster: ClusterConnection, api_version: str) -> dict[str, ServedKind] | None:
     """Return the kinds that the server serves in an API version, by name, without subresources.
 
     The result is empty if the version is not served. It is None if the kinds are unknown, or if an
@@ -101,7 +101,7 @@ def get(cluster: ClusterConnection, path: str) -> Reply:
     return _send_request(lambda: cluster.get(path))
 
 
-def send(
+def send_dry_run(
     cluster: ClusterConnection,
     method: Literal["POST", "PUT", "PATCH"],
     path: str,
@@ -128,7 +128,7 @@ def read_keys(
     path = core_kind(kind).path(namespace, name)
     reply = get(cluster, path) if path else Reply(0)
     if reply.succeeds:
-        return frozenset(keys_in(reply.value))
+        return frozenset(data_keys_in(reply.value))
     return reply.status != HTTPStatus.NOT_FOUND
 
 

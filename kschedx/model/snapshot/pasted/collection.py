@@ -29,31 +29,40 @@ from kschedx.model.snapshot import unknown_fields as unknown
 from kschedx.model.snapshot.files.builder import SnapshotBuilder
 from kschedx.model.snapshot.files.convert import WrongTypeError, convert
 from kschedx.model.snapshot.files.sources import Document
-from kschedx.model.snapshot.other_objects import is_custom, reduced
+from kschedx.model.snapshot.other_objects import is_custom, reduce_to_other_object
 from kschedx.model.snapshot.pasted import inference, scraps
-from kschedx.model.snapshot.pasted.described import FLAT, GARBLED, Draft, Key
+from kschedx.model.snapshot.pasted.described import GARBLED, LOST_INDENTATION, Draft, Key
 from kschedx.model.snapshot.pasted.events import FAILED_SCHEDULING, EventRow
-from kschedx.model.snapshot.pasted.joining import CONTROLLER, Joiner
-from kschedx.model.snapshot.pasted.layouts import GENERIC, LAYOUTS
-from kschedx.model.snapshot.pasted.lines import CUT
-from kschedx.model.snapshot.pasted.node_pods import NodeTables, Unknown, most_allocatable
+from kschedx.model.snapshot.pasted.joining import REPLICATION_CONTROLLER, Joiner
+from kschedx.model.snapshot.pasted.layouts import GENERIC_LAYOUTS, LAYOUTS
+from kschedx.model.snapshot.pasted.lines import OMISSION_MARK
+from kschedx.model.snapshot.pasted.node_pods import (
+    NodeTables,
+    UnknownFieldsByObject,
+    allocatable_upper_bounds,
+)
 from kschedx.model.snapshot.pasted.scraps import Scrap
-from kschedx.model.snapshot.pasted.sections import before, set_field
+from kschedx.model.snapshot.pasted.sections import set_field, timestamp_before
 from kschedx.model.snapshot.pasted.subjects import shows_pending
-from kschedx.model.snapshot.pasted.top import UseRow, metrics_of
+from kschedx.model.snapshot.pasted.top import TopRow, metrics_of
 from kschedx.model.snapshot.snapshot import Snapshot, Source, key_of
 
 _DEFAULT_NOW: Final = "2000-01-01"
 """The date that stands for "now" if the text has only ages, and no timestamp."""
 _READABLE_KINDS: Final = frozenset(
-    (*(layout.kind for layout in LAYOUTS), *GENERIC, Event.kind_name, CONTROLLER)
+    (
+        *(layout.kind for layout in LAYOUTS),
+        *GENERIC_LAYOUTS,
+        Event.kind_name,
+        REPLICATION_CONTROLLER,
+    )
 )
 """The kinds that kschedx can read from pasted text."""
 _COMMAND_BY_FORM: Final = {scraps.DESCRIBED: "kubectl describe", scraps.TABLE: "kubectl get"}
 """The command that prints each form of scrap, for the note on what was read."""
 
 
-class Collection:
+class PastedTexts:
     """The objects and events of all pasted texts of one command."""
 
     def __init__(self, builder: SnapshotBuilder, namespace: str) -> None:
@@ -61,7 +70,7 @@ class Collection:
         self._builder = builder
         self._namespace = namespace
         self._scraps: list[tuple[Scrap, Source]] = []
-        self._top_rows: list[UseRow] = []
+        self._top_rows: list[TopRow] = []
         """The rows of `kubectl top`.
 
         They are kept apart from the scraps, because any scrap marks the snapshot as an excerpt. A
@@ -73,7 +82,7 @@ class Collection:
         """For each kind of damage, the objects that have it and the labels of their sections."""
         self._notes: list[str] = []
         self._unrecognized_lines = 0
-        self._unknown_fields: Unknown = {}
+        self._unknown_fields: UnknownFieldsByObject = {}
 
     def read(self, document: Document, read_data: Callable[[Document], None]) -> bool:
         """Collect the scraps of a text. Return False if it has nothing that kschedx can use.
@@ -84,22 +93,22 @@ class Collection:
         new_scraps = list(scanner.scraps())
         if all(scrap.form in (scraps.OTHER, scraps.EMPTY) for scrap in new_scraps):
             return False
-        self._unrecognized_lines += scanner.passed_lines
-        self._top_rows += (row for scrap in new_scraps for row in scrap.use)
-        new_scraps = [scrap for scrap in new_scraps if scrap.form != scraps.USE]
+        self._unrecognized_lines += scanner.unrecognized_lines
+        self._top_rows += (row for scrap in new_scraps for row in scrap.top_rows)
+        new_scraps = [scrap for scrap in new_scraps if scrap.form != scraps.TOP_TABLE]
         is_all_data = all(scrap.form == scraps.DATA for scrap in new_scraps)
         for scrap in new_scraps:
             source = Source(document.name, scrap.line)
             if scrap.form != scraps.DATA:
                 self._scraps.append((scrap, source))
                 for draft in scrap.drafts:
-                    if FLAT in draft.damage:
+                    if LOST_INDENTATION in draft.damage:
                         self._files_without_indentation.add(source.file)
-                        self._record_damage(FLAT, draft, source, [])
+                        self._record_damage(LOST_INDENTATION, draft, source, [])
                 continue
             try:
                 # A last line "..." is YAML's own end of a document, and no sign of a cut.
-                if any(map(CUT.match, scrap.data.rstrip(". \n").split("\n"))):
+                if any(map(OMISSION_MARK.match, scrap.data.rstrip(". \n").split("\n"))):
                     raise KschedxError("cut-off", f"{source}: lines of this YAML are left out")
                 read_data(Document(f"{document.name} from line {scrap.line}", scrap.data.encode()))
             except KschedxError:
@@ -126,7 +135,7 @@ class Collection:
         read_in = self._builder.namespaces()
 
         now = self._infer_now(joined.drafts, joined.events)
-        inference.complete(joined.drafts, joined.events)
+        inference.complete_drafts(joined.drafts, joined.events)
         drafts = {key: draft for key, draft in joined.drafts.items() if not joined.is_stored(key)}
         # Pods come last, because they take missing fields from their workloads.
         for key, draft in sorted(drafts.items(), key=lambda entry: entry[0].kind == "Pod"):
@@ -154,8 +163,13 @@ class Collection:
             else snapshot.not_asked,
             unknown=self._unknown_fields,
             lacks_pods=not (snapshot.complete or Pod in read_in),
-            taken_at=snapshot.taken_at or before(now, 0),
-            notes=(self._summary(joined.unplaced), *self._notes, *self._top_notes, *snapshot.notes),
+            taken_at=snapshot.taken_at or timestamp_before(now, 0),
+            notes=(
+                self._summary(joined.nameless_dropped),
+                *self._notes,
+                *self._top_notes,
+                *snapshot.notes,
+            ),
             warnings=(*map(printable, warnings), *snapshot.warnings),
         )
 
@@ -212,9 +226,9 @@ class Collection:
         times = [builder.taken_at]
         if not builder.taken_at:
             times += (pod.metadata.creation_timestamp for pod in builder.objects(Pod).values())
-            times += (event.seen_at for event in builder.objects(Event).values())
+            times += (event.last_seen_at for event in builder.objects(Event).values())
             for key, draft in drafts.items():
-                times += inference.times_of(draft, events.get(key, []))
+                times += inference.past_timestamps(draft, events.get(key, []))
         with suppress(ValueError):  # there is no plausible time, or it is not a valid timestamp
             latest = max(time for time in times if isinstance(time, str) and "1970" < time < "9000")
             return datetime.fromisoformat(latest[:19])  # up to the seconds, without the zone
@@ -227,26 +241,26 @@ class Collection:
         metadata["uid"] = draft.key.uid
         for name in ("creationTimestamp", "deletionTimestamp"):
             if isinstance(metadata.get(name), int):  # an age in seconds
-                metadata[name] = before(now, metadata[name])
+                metadata[name] = timestamp_before(now, metadata[name])
         if draft.kind == "Node" and unknown.ALLOCATABLE in draft.unknown:
-            set_field(value, unknown.ALLOCATABLE, most_allocatable(draft))
+            set_field(value, unknown.ALLOCATABLE, allocatable_upper_bounds(draft))
         kind = kinds.find_kind(draft.kind)
         item: Object | None = None
         if kind is not None:
             with suppress(WrongTypeError):
                 item = convert(value, kind.type)
         elif is_custom(version := value.get("apiVersion", "")) and "kind" in value:
-            item = reduced(version, value["kind"], value)
+            item = reduce_to_other_object(version, value["kind"], value)
         else:
             self._builder.skip(value.get("kind", ""))
             return
-        if FLAT not in draft.damage:  # `read` has already recorded lost indentation
+        if LOST_INDENTATION not in draft.damage:  # `read` has already recorded lost indentation
             damage = draft.damage if item else {GARBLED: []}
             for problem, labels in damage.items():
                 self._record_damage(problem, draft, source, labels)
         if item is not None:
-            item = inference.with_manifest(item, draft.unknown, self._builder)
-            item = inference.with_written_request(item, draft.unknown, self._builder)
+            item = inference.with_manifest_fields(item, draft.unknown, self._builder)
+            item = inference.with_manifest_claim_request(item, draft.unknown, self._builder)
             self._builder.add_partial(item, source)
             self._unknown_fields[type(item), key_of(item)] = frozenset(draft.unknown)
 
@@ -284,7 +298,7 @@ class Collection:
                 message=row.message,
                 source=EventSource(inference.source_of(row)),
                 count=row.times,
-                last_timestamp=None if row.age is None else before(now, row.age),
+                last_timestamp=None if row.age is None else timestamp_before(now, row.age),
             )
             self._builder.add_partial(event, Source(""))
 
@@ -337,7 +351,7 @@ def _describe_damage(problem: str, objects: list[tuple[str, list[str]]]) -> str:
 
     `objects` has the description of each object, and the labels of its unread sections.
     """
-    if problem == FLAT:
+    if problem == LOST_INDENTATION:
         lost = "more than the pods' states and events"
     else:
         labels = dict.fromkeys(label for _, object_labels in objects for label in object_labels)

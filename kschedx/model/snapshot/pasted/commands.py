@@ -76,6 +76,6 @@ def namespace_of_top(line: str) -> str:
     return match[1].rstrip("`.,:") if match else ""
 
 
-def is_typed(line: str) -> bool:
+def is_prompt_or_command(line: str) -> bool:
     """Return whether a line is a shell's prompt or a kubectl command, and therefore not output."""
     return bool(_PROMPT.match(line) or _COMMAND.search(line[:_MAX_LENGTH]))

@@ -17,28 +17,34 @@ from kschedx.model.api.other_object import OtherObject
 from kschedx.model.snapshot import unknown_fields as unknown
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.pasted.layouts import (
-    BUDGET,
     CLAIM,
-    GENERIC,
+    CLUSTER_SCOPED_KINDS,
+    GENERIC_LAYOUTS,
     GROUP_LABELS,
+    LABELS_OF_OTHER_KINDS,
     LAYOUTS,
-    OF_OTHER_KINDS,
-    OUTSIDE_NAMESPACES,
-    POD,
-    TEMPLATE,
+    PDB_LAYOUT,
+    POD_LAYOUT,
+    TEMPLATE_LAYOUT,
     Layout,
 )
-from kschedx.model.snapshot.pasted.lines import CUT
-from kschedx.model.snapshot.pasted.sections import Raw, Section, SectionField, outline, set_field
+from kschedx.model.snapshot.pasted.lines import OMISSION_MARK
+from kschedx.model.snapshot.pasted.sections import (
+    JsonFields,
+    Section,
+    SectionField,
+    set_field,
+    split_sections,
+)
 
-LOOSE: Final = " " * 99
+CONTINUATION_INDENT: Final = " " * 99
 """Indentation that the scanner gives to an unindented line without a label.
 
 Such a line, often the rest of a broken one, thereby belongs to the section above it.
 """
-SEAM: Final = " " * 201 + "|"
+UNMARKED_CUT: Final = " " * 201 + "|"
 """A line that the scanner inserts where lines may be missing, although no "..." says so."""
-PARENTS: Final = (
+PARENT_LABELS: Final = (
     "Containers",
     "Init Containers",
     "Pod Template",
@@ -56,7 +62,7 @@ _LISTS_UNAFFECTED_BY_CUTS: Final = ("Annotations", "Non-terminated Pods")
 _CUT_MARK: Final = " " * 200 + "..."
 """The line that replaces a user's mark such as "..." or "<snip>".
 
-Like `SEAM`, it is indented so far that it always belongs to the section above it.
+Like `UNMARKED_CUT`, it is indented so far that it always belongs to the section above it.
 """
 _POD_PHASES: Final = ("Pending", "Running", "Succeeded")
 
@@ -71,7 +77,7 @@ class Key(NamedTuple):
     @property
     def uid(self) -> str:
         """A made-up UID, which marks an object of a cluster whose real UID is unknown."""
-        return f"{unknown.UID}{'/'.join(self)}"
+        return f"{unknown.UNKNOWN_UID_PREFIX}{'/'.join(self)}"
 
 
 class Draft(Record):
@@ -79,7 +85,7 @@ class Draft(Record):
 
     kind: str
     """The kind, such as "Pod". It is empty for a custom resource, whose kind is in `value`."""
-    value: Raw
+    value: JsonFields
     """The fields, as in JSON. A number in place of a timestamp is an age in seconds."""
     unknown: set[str] = field(default_factory=set)
     """The paths of the fields that the text does not show for certain, such as "spec.affinity"."""
@@ -87,12 +93,12 @@ class Draft(Record):
     """The labels of the sections that could not be read, by problem, such as `CUT_OFF`."""
 
     @property
-    def metadata(self) -> Raw:
-        return cast("Raw", self.value["metadata"])
+    def metadata(self) -> JsonFields:
+        return cast("JsonFields", self.value["metadata"])
 
     @property
-    def spec(self) -> Raw:
-        return cast("Raw", self.value.setdefault("spec", {}))
+    def spec(self) -> JsonFields:
+        return cast("JsonFields", self.value.setdefault("spec", {}))
 
     @property
     def key(self) -> Key:
@@ -124,7 +130,7 @@ class Draft(Record):
         """Return a field such as "spec.nodeName"; None if it is not set."""
         return value_at(self.value, path)
 
-    def complete_with(self, other: "Draft", *, is_certain: bool) -> None:
+    def fill_gaps_from(self, other: "Draft", *, is_certain: bool) -> None:
         """Copy the fields that this draft lacks from another draft of the same object.
 
         If it is not certain that both are the same object, the copied fields stay unknown.
@@ -140,14 +146,14 @@ class Draft(Record):
             self.unknown.intersection_update(other.unknown)
 
 
-RECENT: Final = "recent"
+FROM_RECENT_KUBECTL: Final = "recent"
 """A key in `Draft.value`, set if the sections prove that kubectl is 1.25 or later."""
 NO_EVENTS: Final = "no events"
 """A key in `Draft.value`, true if the description ends with "Events: <none>"."""
 
 # The keys of `Draft.damage`. In a warning to the user, each follows the name of the object.
 CUT_OFF: Final = "is cut"
-FLAT: Final = "has lost its indentation and is ambiguous"
+LOST_INDENTATION: Final = "has lost its indentation and is ambiguous"
 GARBLED: Final = "has an unknown form"
 
 
@@ -169,14 +175,14 @@ def read_described(lines: Sequence[str], *, hint: str, has_end: bool) -> Draft |
         if section.label not in cut_after
     ):
         # Only the values that fit one line and come before anything nested are unambiguous.
-        head = takewhile(lambda section: section.label not in PARENTS, sections)
+        head = takewhile(lambda section: section.label not in PARENT_LABELS, sections)
         sections = [
             section for section in head if section.value and section.label not in _MULTILINE_LABELS
         ]
-        draft.damage[FLAT] = []
+        draft.damage[LOST_INDENTATION] = []
     if any(section.label in GROUP_LABELS for section in sections):
         draft.unknown.add(unknown.GROUP)
-    if layout is POD and not has_end:
+    if layout is POD_LAYOUT and not has_end:
         draft.unknown.add(unknown.EVENTS)
     unmarked_cuts = _find_unmarked_cuts(layout, sections, has_end=has_end)
     _fill_draft(draft, layout, sections, unmarked_cuts | cut_after, "")
@@ -191,26 +197,27 @@ def _choose_layout(sections: Sequence[Section], hint: str) -> Layout | None:
     """
     values = {section.label: section.value for section in reversed(sections)}  # the first wins
     layout = next(
-        (layout for layout in LAYOUTS if not values.keys().isdisjoint(layout.signs)), None
+        (layout for layout in LAYOUTS if not values.keys().isdisjoint(layout.distinctive_labels)),
+        None,
     )
-    if values.keys() & OF_OTHER_KINDS and "Containers" not in values:
+    if values.keys() & LABELS_OF_OTHER_KINDS and "Containers" not in values:
         return None
     if layout is not None and layout.kind not in ("Namespace", "CSINode"):
-        return GENERIC.get(values.get("Kind", ""), layout)
+        return GENERIC_LAYOUTS.get(values.get("Kind", ""), layout)
 
     # From here on, a `layout` was chosen only by "Status" or "Spec", which many kinds have.
     # If "Labels" comes right after the name, there is no namespace: the kind is cluster-scoped.
     labels_follow_name = len(sections) > 1 and sections[1].label == "Labels"
     if sections[0].value != unknown.UNNAMED and labels_follow_name:
-        hint = hint if hint in OUTSIDE_NAMESPACES else ""
+        hint = hint if hint in CLUSTER_SCOPED_KINDS else ""
     if "StorageClass" in values:  # a claim or a PersistentVolume
         hint = CLAIM if "Namespace" in values else hint
     elif layout is not None and "Selector" in values and not values.get("Status"):
-        return BUDGET  # the status of a PodDisruptionBudget is on the lines below "Status:"
+        return PDB_LAYOUT  # the status of a PodDisruptionBudget is on the lines below "Status:"
     elif values.get("Status") in _POD_PHASES and hint != CLAIM:
-        return POD
+        return POD_LAYOUT
     elif layout is not None and not (hint and "Namespace" in values):
-        return POD if "Namespace" in values else layout
+        return POD_LAYOUT if "Namespace" in values else layout
     if not hint:
         return None
     return next((layout for layout in LAYOUTS if layout.kind == hint), None)
@@ -218,8 +225,8 @@ def _choose_layout(sections: Sequence[Section], hint: str) -> Layout | None:
 
 def _has_lost_indentation(section: Section) -> bool:
     """Return whether a section such as "Containers" lacks the indented lines that it always has."""
-    is_indented = section.below and not section.below[0].startswith(LOOSE)
-    return section.label in PARENTS and not (section.value or is_indented)
+    is_indented = section.below and not section.below[0].startswith(CONTINUATION_INDENT)
+    return section.label in PARENT_LABELS and not (section.value or is_indented)
 
 
 def _find_sections_and_cuts(lines: Sequence[str]) -> tuple[list[Section], dict[str, bool]]:
@@ -229,9 +236,15 @@ def _find_sections_and_cuts(lines: Sequence[str]) -> tuple[list[Section], dict[s
     cut. False means that the cut is only suspected.
     """
     # The test of the last character spares most lines the regular expression.
-    lines = [_CUT_MARK if line[-1] in ".…])>-" and CUT.match(line) else line for line in lines]
-    sections = outline(lines)
-    cut = (section for section in sections if _CUT_MARK in section.below or SEAM in section.below)
+    lines = [
+        _CUT_MARK if line[-1] in ".…])>-" and OMISSION_MARK.match(line) else line for line in lines
+    ]
+    sections = split_sections(lines)
+    cut = (
+        section
+        for section in sections
+        if _CUT_MARK in section.below or UNMARKED_CUT in section.below
+    )
     return sections, {section.label: _CUT_MARK in section.below for section in cut}
 
 
@@ -270,7 +283,7 @@ def _fill_draft(
     # Older versions of kubectl do not print this section of a template, or of a pod.
     label_of_recent_kubectl = "Node-Selectors" if prefix else "Service Account"
     if label_of_recent_kubectl in by_label:
-        draft.value[RECENT] = True
+        draft.value[FROM_RECENT_KUBECTL] = True
     lost_rows = _rows_lost_in_cuts(layout, sections, cut_after)
     for row in layout.rows:
         section = by_label.get(row.label)
@@ -286,7 +299,7 @@ def _fill_draft(
                 draft.unknown.add(path)
                 if template_sections:
                     template_cuts.setdefault(template_sections[-1].label, False)
-            _fill_draft(draft, TEMPLATE, template_sections, template_cuts, f"{path}.")
+            _fill_draft(draft, TEMPLATE_LAYOUT, template_sections, template_cuts, f"{path}.")
         else:
             _read_row(draft, row, section, prefix, is_marked=cut_after.get(row.label))
 
@@ -328,8 +341,8 @@ def _read_row(
     problem = ""
     stays_unknown = False
     if is_marked is not None:
-        below = list(takewhile(lambda text: text not in (_CUT_MARK, SEAM), section.below))
-        is_list = row.label in (*_MULTILINE_LABELS, *PARENTS, *_LIST_LABELS) or bool(below)
+        below = list(takewhile(lambda text: text not in (_CUT_MARK, UNMARKED_CUT), section.below))
+        is_list = row.label in (*_MULTILINE_LABELS, *PARENT_LABELS, *_LIST_LABELS) or bool(below)
         stays_unknown = (
             is_list and section.value != "<none>" and row.label not in _LISTS_UNAFFECTED_BY_CUTS
         )

@@ -9,7 +9,7 @@ import re
 from collections import defaultdict
 from typing import Final, NamedTuple
 
-from kschedx.model.snapshot.pasted.sections import AGE, seconds
+from kschedx.model.snapshot.pasted.sections import AGE, parse_age
 
 FAILED_SCHEDULING: Final = "FailedScheduling"
 
@@ -56,7 +56,7 @@ HEADING: Final = re.compile(
     r"(?i) *+(?:namespace +)?(?:type +reason|(?:last|first) ?seen) .*|[- ]+"
 )
 """Pattern of the heading of a table of events, or of the dashes below it."""
-MESSAGE: Final = re.compile(
+SCHEDULER_MESSAGE_START: Final = re.compile(
     r"0/\d{1,9} nodes are available:|no nodes available to schedule pods"
     r"|pod has unbound (?:immediate )?PersistentVolumeClaims"
 )
@@ -73,7 +73,10 @@ _OTHER_MESSAGES: Final = {
 _ANY_MESSAGE: Final = re.compile(
     "|".join(
         f"(?P<{reason}>{start})"
-        for reason, start in {FAILED_SCHEDULING: MESSAGE.pattern, **_OTHER_MESSAGES}.items()
+        for reason, start in {
+            FAILED_SCHEDULING: SCHEDULER_MESSAGE_START.pattern,
+            **_OTHER_MESSAGES,
+        }.items()
     )
 )
 """Pattern of the start of any well-known message. The matching group is named after the reason."""
@@ -130,8 +133,8 @@ def read_event(line: str) -> EventRow | None:
         type=cells["type"],
         reason=cells["reason"],
         message=message,
-        age=seconds(age),
-        first_age=seconds(cells["first"] or age),
+        age=parse_age(age),
+        first_age=parse_age(cells["first"] or age),
         times=int(cells["count"] or 1),
         source=source,
         kind=cells["kind"],
@@ -160,7 +163,7 @@ def logged_pod(line: str) -> tuple[str, str] | None:
 def scheduler_message(text: str) -> str:
     """Return the scheduler's message that starts the text, without quotes or prose after it."""
     if not text.startswith("0/"):  # the other messages are fixed phrases
-        phrase = MESSAGE.search(text)
+        phrase = SCHEDULER_MESSAGE_START.search(text)
         return phrase[0] if phrase else ""
     without_dots = re.sub(rf" {_DOTS},?", " ", text)
     match = _WHOLE_MESSAGE.match(" ".join(without_dots.split()))

@@ -23,10 +23,10 @@ from kschedx.model.ecosystem.scheduler_advice import WAITS_FOR_CLAIM
 from kschedx.model.snapshot import kinds
 from kschedx.model.snapshot import unknown_fields as unknown
 from kschedx.model.snapshot.files.builder import SnapshotBuilder
-from kschedx.model.snapshot.pasted.described import NO_EVENTS, RECENT, Draft, Key
+from kschedx.model.snapshot.pasted.described import FROM_RECENT_KUBECTL, NO_EVENTS, Draft, Key
 from kschedx.model.snapshot.pasted.events import FAILED_SCHEDULING, EventRow
-from kschedx.model.snapshot.pasted.layouts import CLAIM, USERS
-from kschedx.model.snapshot.pasted.sections import Raw, before, set_field
+from kschedx.model.snapshot.pasted.layouts import CLAIM, USED_BY
+from kschedx.model.snapshot.pasted.sections import JsonFields, set_field, timestamp_before
 from kschedx.model.snapshot.pasted.subjects import (
     node_of,
     oldest_first,
@@ -75,7 +75,7 @@ def source_of(row: EventRow) -> str:
     )
 
 
-def times_of(draft: Draft, events: Sequence[EventRow]) -> Iterator[str | None]:
+def past_timestamps(draft: Draft, events: Sequence[EventRow]) -> Iterator[str | None]:
     """Yield timestamps that were already past when the object was described.
 
     None stands for a timestamp that the text lacks.
@@ -92,15 +92,17 @@ def times_of(draft: Draft, events: Sequence[EventRow]) -> Iterator[str | None]:
         age = max((row.first_age or 0 for row in later_events), default=0)
         with suppress(ValueError, OverflowError):  # a custom resource's time is not validated
             if isinstance(start, str):
-                yield before(datetime.fromisoformat(start[:19]), -age)  # `age` seconds later
+                yield timestamp_before(
+                    datetime.fromisoformat(start[:19]), -age
+                )  # `age` seconds later
 
 
-def complete(drafts: Drafts, events: Events) -> None:
+def complete_drafts(drafts: Drafts, events: Events) -> None:
     """Add the fields that follow from the objects' other fields, and from their events."""
     for key, draft in drafts.items():
         _complete_draft(draft, oldest_first(events.get(key, ())), drafts)
     pods = [draft for draft in drafts.values() if draft.kind == "Pod"]
-    if not any(RECENT in draft.value for draft in drafts.values()):
+    if not any(FROM_RECENT_KUBECTL in draft.value for draft in drafts.values()):
         _allow_for_old_kubectl(pods)
     _drop_guessed_pending_phases(pods)
     _complete_templates(pods, drafts)
@@ -174,7 +176,7 @@ def _complete_pod(draft: Draft, events: Sequence[EventRow]) -> None:
     _infer_scheduler_settings(spec, events)
 
 
-def _drop_limits_without_requests(containers: Iterable[Raw]) -> None:
+def _drop_limits_without_requests(containers: Iterable[JsonFields]) -> None:
     """Remove each limit that would otherwise be the default for a request that is only cut off."""
     for container in containers:
         resources = container["resources"]
@@ -183,7 +185,7 @@ def _drop_limits_without_requests(containers: Iterable[Raw]) -> None:
         resources["limits"] = {name: limits[name] for name in requests.keys() & limits}
 
 
-def _infer_scheduler_settings(spec: Raw, events: Sequence[EventRow]) -> None:
+def _infer_scheduler_settings(spec: JsonFields, events: Sequence[EventRow]) -> None:
     """Set a pod's schedulerName and preemptionPolicy, which only its events show."""
     for row in events:
         # Karpenter reports FailedScheduling too, but is no scheduler.
@@ -269,7 +271,7 @@ def _complete_templates(pods: Iterable[Draft], drafts: Drafts) -> None:
     The fields stay marked as unknown. If they were empty, the pod would seem to have got its
     scheduling rules from a webhook.
     """
-    pod_spec_by_workload: dict[Key, Raw] = {}
+    pod_spec_by_workload: dict[Key, JsonFields] = {}
     # A pod without a node is preferred.
     for pod in sorted(pods, key=lambda draft: bool(draft.spec.get("nodeName"))):
         # Kubernetes itself adds the tolerations for node.kubernetes.io/ to pods.
@@ -294,7 +296,7 @@ def _complete_templates(pods: Iterable[Draft], drafts: Drafts) -> None:
                 set_field(drafts[key].value, prefix + name, value)
 
 
-def with_manifest(item: Object, unknown_paths: Set[str], builder: SnapshotBuilder) -> Object:
+def with_manifest_fields(item: Object, unknown_paths: Set[str], builder: SnapshotBuilder) -> Object:
     """Fill a Pending pod's unknown fields from its manifest or its workload's, if there is one.
 
     The fields stay marked as unknown, because the manifest may be of another version. Any other
@@ -310,7 +312,9 @@ def with_manifest(item: Object, unknown_paths: Set[str], builder: SnapshotBuilde
     return item.with_spec(**changes)
 
 
-def with_written_request(item: Object, unknown_paths: set[str], builder: SnapshotBuilder) -> Object:
+def with_manifest_claim_request(
+    item: Object, unknown_paths: set[str], builder: SnapshotBuilder
+) -> Object:
     """Give an unbound claim the size and access modes of its manifest, if there is one.
 
     These fields cannot change while a claim is unbound, so they are removed from `unknown_paths`.
@@ -364,7 +368,7 @@ def _link_claims(pods: Sequence[Draft], claims: Sequence[Draft], events: Events)
     is_single_pair = len(unbound_claims) == len(waiting_keys) == 1
     for claim in unbound_claims:
         _, namespace, name = claim.key
-        users = [Key("Pod", namespace, user) for user in claim.value.get(USERS, ())]
+        users = [Key("Pod", namespace, user) for user in claim.value.get(USED_BY, ())]
         belong_together = is_single_pair and waiting_keys[0].namespace == namespace
         if belong_together and (not users or waiting_keys[0].name == unknown.UNNAMED):
             users = waiting_keys

@@ -19,14 +19,14 @@ from kschedx.model.snapshot import unknown_fields as unknown
 from kschedx.model.snapshot.events import FAILED_CREATE
 from kschedx.model.snapshot.files.builder import SnapshotBuilder
 from kschedx.model.snapshot.pasted import scraps, subjects
-from kschedx.model.snapshot.pasted.described import FLAT, Draft, Key
+from kschedx.model.snapshot.pasted.described import LOST_INDENTATION, Draft, Key
 from kschedx.model.snapshot.pasted.events import EventRow
 from kschedx.model.snapshot.pasted.layouts import CLAIM
 from kschedx.model.snapshot.pasted.scraps import Scrap
 from kschedx.model.snapshot.snapshot import Source
 from kschedx.model.snapshot.unknown_fields import NO_NAME, UNNAMED
 
-CONTROLLER: Final = "ReplicationController"
+REPLICATION_CONTROLLER: Final = "ReplicationController"
 _POD_DELETED: Final = re.compile(r"(?:Deleted pod: |skip schedule deleting pod: \S+/)(\S+)")
 """Pattern of the messages of events which say that a pod is deleted. The group is its name."""
 _SYSTEM_NAMESPACE: Final = "kube-system"
@@ -49,7 +49,7 @@ class Joiner:
         self.drafts: dict[Key, Draft] = {}
         self.sources: dict[Key, Source] = {}
         self.events: dict[Key, list[EventRow]] = {}
-        self.unplaced = 0
+        self.nameless_dropped = 0
         """The number of nameless drafts that were dropped, because nothing shows their object."""
         self._builder = builder
         self._described: set[Key] = set()
@@ -58,7 +58,7 @@ class Joiner:
         self._subject_cache: dict[Hashable, Key] = {}
         self._namespace_by_name = dict(self._stated_namespaces())
         self._default_namespace = self._guess_namespace() or namespace
-        builder.place_manifests(self._namespace_of)
+        builder.assign_missing_namespaces(self._namespace_of)
         self._add_drafts()
         for scrap, source in all_scraps:
             self._add_events(scrap, source)
@@ -94,7 +94,7 @@ class Joiner:
                 if key.namespace and key.name != UNNAMED:
                     yield key.name, key.namespace
         for pod in self._builder.objects(Pod).values():
-            if self._builder.was_placed(pod):  # its file states the namespace
+            if self._builder.has_stated_namespace(pod):  # its file states the namespace
                 yield pod.name, pod.namespace
 
     def _make_key(self, kind: str, namespace: str, name: str) -> Key:
@@ -116,7 +116,9 @@ class Joiner:
             (draft, scrap, source) for scrap, source in self._scraps for draft in scrap.drafts
         ]
         # In a text that has lost its indentation, only the pods are read.
-        flat_files = {source.file for draft, _, source in entries if FLAT in draft.damage}
+        flat_files = {
+            source.file for draft, _, source in entries if LOST_INDENTATION in draft.damage
+        }
         owners = {(key.kind, key.name) for draft, _, _ in entries for key in draft.owners}
 
         def order(entry: tuple[Draft, Scrap, Source]) -> tuple[bool, bool]:
@@ -130,9 +132,9 @@ class Joiner:
             kind = draft.kind
             _, namespace, name = draft.key
             # kubectl describes a ReplicationController like a ReplicaSet. Only its pods tell which.
-            if kind == "ReplicaSet" and (CONTROLLER, name) in owners:
+            if kind == "ReplicaSet" and (REPLICATION_CONTROLLER, name) in owners:
                 draft.spec["selector"] = draft.spec.get("selector", {}).get("matchLabels")
-                kind = CONTROLLER
+                kind = REPLICATION_CONTROLLER
             namespace = namespace or scrap.command.namespace
             key = self._make_key(kind, namespace, name)
             # `kubectl describe namespace` prints LimitRanges without their names.
@@ -140,7 +142,7 @@ class Joiner:
                 key = self._find_subject(kind, scrap, scrap.events, namespace)
             draft.metadata.update(namespace=key.namespace, name=key.name)
             if name == UNNAMED and not self._is_worth_keeping(key, draft, scrap):
-                self.unplaced += 1
+                self.nameless_dropped += 1
                 continue
             self._merge_draft(replace(draft, kind=kind), source, is_guess=name == UNNAMED)
             if scrap.form == scraps.DESCRIBED:
@@ -171,7 +173,7 @@ class Joiner:
         key = draft.key
         if earlier := self.drafts.get(key):
             preferred, fallback = (earlier, draft) if is_guess else (draft, earlier)
-            preferred.complete_with(fallback, is_certain=not is_guess)
+            preferred.fill_gaps_from(fallback, is_certain=not is_guess)
             draft = preferred
         self.drafts[key] = draft
         self.sources[key] = source
@@ -194,14 +196,14 @@ class Joiner:
         key has the name from the scrap's command, or a placeholder.
         """
         command = scrap.command
-        named = subjects.named_in(kind, rows)
+        named = subjects.object_named_in(kind, rows)
         namespace = namespace or command.namespace
         if named is not None:
             return self._make_key(kind, named.namespace or namespace, named.name)
         is_on_node = bool(subjects.node_of(rows)) if rows else None
         name = command.name if command.kind == kind else ""
         # A scrap right before a named description is the end of another object in the same output.
-        is_end_of_another = scrap.is_followed and not name
+        is_end_of_another = scrap.precedes_description and not name
         cache_key = kind, namespace, name, is_on_node, is_end_of_another
         if cache_key not in self._subject_cache:
             matches = []
@@ -276,7 +278,7 @@ class Joiner:
         for kind, rows in nameless_by_kind.items():
             if draft is not None and draft.kind == kind:
                 # What seemed to be a ReplicaSet may have been stored as a ReplicationController.
-                controller_key = draft.key._replace(kind=CONTROLLER)
+                controller_key = draft.key._replace(kind=REPLICATION_CONTROLLER)
                 key = controller_key if controller_key in self.drafts else draft.key
             else:
                 key = self._find_subject(kind, scrap, rows)
@@ -347,13 +349,13 @@ def _names_in_scrap(scrap: Scrap) -> Iterator[tuple[str, str]]:
     for row in scrap.events:
         if row.name:
             yield row.name, row.namespace or command.namespace or _namespace_in_message(row)
-    if named := subjects.named_in(subjects.kind_of_events(scrap.events), scrap.events):
+    if named := subjects.object_named_in(subjects.kind_of_events(scrap.events), scrap.events):
         yield named.name, named.namespace
 
 
 def _namespace_in_message(row: EventRow) -> str:
     """Return the namespace of an event's object if the message states it; otherwise ""."""
-    named = subjects.named_in(subjects.kind_of_event(row), [row])
+    named = subjects.object_named_in(subjects.kind_of_event(row), [row])
     return named.namespace if named else ""
 
 

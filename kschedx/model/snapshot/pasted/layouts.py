@@ -18,7 +18,7 @@ from kschedx.model.snapshot import unknown_fields as unknown
 from kschedx.model.snapshot.pasted import pods, sections
 from kschedx.model.snapshot.pasted.lines import indentation
 from kschedx.model.snapshot.pasted.sections import (
-    Raw,
+    JsonFields,
     Section,
     SectionField,
     fields,
@@ -29,7 +29,7 @@ from kschedx.model.snapshot.pasted.sections import (
 )
 
 CLAIM: Final = "PersistentVolumeClaim"
-USERS: Final = "users"
+USED_BY: Final = "users"
 """The key under which the names of the pods that use a claim are stored with its fields."""
 ALLOCATED: Final = "allocated"
 """The key under which a node's "Allocated resources" are stored with its fields."""
@@ -40,7 +40,7 @@ class Layout(NamedTuple):
 
     kind: str
     """The kind, such as "Pod". It is empty for custom resources and for a pod template."""
-    signs: tuple[str, ...]
+    distinctive_labels: tuple[str, ...]
     """Labels that identify the kind: any one of them rules out the later kinds in `LAYOUTS`."""
     rows: Sequence[SectionField]
     """The sections that kschedx reads, in the order in which kubectl prints them."""
@@ -70,7 +70,7 @@ def _read_short_annotations(section: Section) -> dict[str, str]:
     return annotations
 
 
-def _read_node_conditions(section: Section) -> list[Raw]:
+def _read_node_conditions(section: Section) -> list[JsonFields]:
     """Read a node's conditions. A line without the two timestamps only continues a message."""
     return [
         _NODE_CONDITION(row)
@@ -79,7 +79,7 @@ def _read_node_conditions(section: Section) -> list[Raw]:
     ]
 
 
-def _read_node_pods(section: Section) -> Raw:
+def _read_node_pods(section: Section) -> JsonFields:
     """Read a node's table of pods into rows of (namespace, name, CPU request, memory request)."""
     # Each amount is followed by its percentage, and the CPU limit comes before the memory request.
     rows = [(cells[0], cells[1], cells[2], cells[6]) for cells in map(str.split, section.rows)]
@@ -90,9 +90,9 @@ def _read_node_pods(section: Section) -> Raw:
     return {"rows": rows}
 
 
-def _read_allocated_resources(section: Section) -> Raw:
+def _read_allocated_resources(section: Section) -> JsonFields:
     """Read lines such as "cpu  950m (47%)" into {resource: (sum of requests, percentage)}."""
-    allocated: Raw = {}
+    allocated: JsonFields = {}
     for row in section.below:
         if match := re.match(r" *([a-z]\S*) +(\S+)(?: \((\d{1,4})%\))?", row):
             resource, amount, percentage = match.groups()
@@ -107,8 +107,8 @@ def _node_terms_reader(field: str) -> sections.Reader:
     """
     read_requirements = sections.lines(r"{key} {operator:operator}(?: \[{values:list}\])?")
 
-    def read(section: Section) -> list[Raw] | None:
-        terms = list(map(read_requirements, sections.outline(section.below)))
+    def read(section: Section) -> list[JsonFields] | None:
+        terms = list(map(read_requirements, sections.split_sections(section.below)))
         if not all(terms):  # an empty term selects by the node's name, which is not printed
             raise ValueError("empty term")
         return [{field: requirements} for requirements in terms] or None
@@ -121,17 +121,17 @@ def _read_default_class_annotations(section: Section) -> dict[str, str]:
     return dict(re.findall(r"(storageclass[\w.]*/is-default-class)=(\w+)", text(section)))
 
 
-def _read_node_topology(section: Section) -> Raw:
+def _read_node_topology(section: Section) -> JsonFields:
     """Read the "Node Topology" of a CSIStorageCapacity. Raises ValueError for a key without "/".
 
     For this kind, kubectl changes the case of a label's key unless the key has a domain.
     """
-    (match_labels,) = sections.outline(section.below)
-    matches = (sections.matched(r"(\S+/\S+): +(\S+)", item) for item in match_labels.items)
+    (match_labels,) = sections.split_sections(section.below)
+    matches = (sections.require_match(r"(\S+/\S+): +(\S+)", item) for item in match_labels.items)
     return {"matchLabels": {match[1]: match[2] for match in matches}}
 
 
-def _read_update_strategy(section: Section) -> Raw:
+def _read_update_strategy(section: Section) -> JsonFields:
     # Old versions of kubectl print the partition's memory address, which has more than 9 digits.
     partition = re.search(r"Partition: +(\d{1,9})$", text(section))
     return {
@@ -140,7 +140,7 @@ def _read_update_strategy(section: Section) -> Raw:
     }
 
 
-def _read_quota_table(section: Section) -> Raw:
+def _read_quota_table(section: Section) -> JsonFields:
     """Read a ResourceQuota's table, which has the columns Resource, Used and Hard."""
     rows = list(map(str.split, section.rows))
     used = {cells[0]: sections.quantity(cells[1]) for cells in rows}
@@ -148,10 +148,10 @@ def _read_quota_table(section: Section) -> Raw:
     return {"spec": {"hard": hard}, "status": {"hard": hard, "used": used}}
 
 
-def _read_limits_table(section: Section) -> list[Raw]:
+def _read_limits_table(section: Section) -> list[JsonFields]:
     """Read a LimitRange's table into one item per type, such as "Container"."""
     columns = ("min", "max", "defaultRequest", "default", "maxLimitRequestRatio")
-    item_by_type: dict[str, Raw] = {}
+    item_by_type: dict[str, JsonFields] = {}
     for limit_type, resource, *amounts in map(str.split, section.rows):
         item = item_by_type.setdefault(limit_type, {"type": limit_type})
         for column, amount in zip(columns, amounts, strict=True):
@@ -195,7 +195,7 @@ _REST_OF_POD_SPEC: Final = (
     SectionField("Topology Spread Constraints", unknown.SPREAD, pods.spread_constraints),
 )
 _PRIORITY_CLASS_NAME: Final = SectionField("Priority Class Name", "spec.priorityClassName")
-TEMPLATE: Final = Layout(
+TEMPLATE_LAYOUT: Final = Layout(
     "",
     (),
     (
@@ -251,7 +251,7 @@ _STORAGE_CAPACITY: Final = (
     SectionField("Node Topology", "nodeTopology", _read_node_topology),
     SectionField("Storage Class Name", "storageClassName", always=True),
 )
-GENERIC: Final = {
+GENERIC_LAYOUTS: Final = {
     "CSIDriver": Layout(
         "CSIDriver", (), (*_GENERIC_HEAD, SectionField("Spec", "spec", _CSI_DRIVER))
     ),
@@ -380,7 +380,7 @@ _CLAIM: Final = (
         "spec.dataSource",
         fields(SectionField("Kind", "kind"), SectionField("Name", "name")),
     ),
-    *(SectionField(label, USERS, pods.names) for label in ("Used By", "Mounted By")),
+    *(SectionField(label, USED_BY, pods.names) for label in ("Used By", "Mounted By")),
 )
 _STORAGE_CLASS: Final = (
     SectionField("Annotations", "metadata.annotations", _read_default_class_annotations),
@@ -422,7 +422,7 @@ _CSI_NODE: Final = (
     *_LABELS_AND_ANNOTATIONS,
     _CREATED,
     SectionField(
-        "Spec", "spec", fields(SectionField("Drivers", "drivers", sections.named(_DRIVER)))
+        "Spec", "spec", fields(SectionField("Drivers", "drivers", sections.named_items(_DRIVER)))
     ),
 )
 _POD: Final = (
@@ -461,8 +461,8 @@ _NODE_SIGNS: Final = (
     *("Roles", "Role", "Taints", "Unschedulable", "Allocatable", "System Info"),
     *("Non-terminated Pods", "Allocated resources"),
 )
-POD: Final = Layout("Pod", _POD_SIGNS, _POD, unknown.NEVER_DESCRIBED)
-BUDGET: Final = Layout("PodDisruptionBudget", ("Min available", "Max unavailable"), _BUDGET)
+POD_LAYOUT: Final = Layout("Pod", _POD_SIGNS, _POD, unknown.NEVER_DESCRIBED)
+PDB_LAYOUT: Final = Layout("PodDisruptionBudget", ("Min available", "Max unavailable"), _BUDGET)
 
 LAYOUTS: Final = (
     Layout(
@@ -491,9 +491,9 @@ LAYOUTS: Final = (
     Layout(CLAIM, ("Volume", "Used By", "Mounted By"), _CLAIM, hidden=(unknown.CLAIM_REQUEST,)),
     Layout("StorageClass", ("IsDefaultClass",), _STORAGE_CLASS),
     Layout("PriorityClass", ("GlobalDefault",), _PRIORITY_CLASS),
-    BUDGET,
+    PDB_LAYOUT,
     Layout("ResourceQuota", ("Resource",), _QUOTA, hidden=("spec.scopeSelector",)),
-    POD,
+    POD_LAYOUT,
     Layout(
         "LimitRange",
         ("Type",),
@@ -504,22 +504,22 @@ LAYOUTS: Final = (
 )
 """The layouts, in the order in which they are tried. The first is that of custom resources."""
 _WORKLOAD_SIGNS: Final = ("Selector", "Replicas", "Pod Template", "Pods Status", "NewReplicaSet")
-OF_OTHER_KINDS: Final = frozenset(
+LABELS_OF_OTHER_KINDS: Final = frozenset(
     ("Endpoints", "Session Affinity", "Data", "Rules", "Tokens", "Image pull secrets")
 )
 """Labels of kinds that kschedx does not read from text, such as Service, ConfigMap and Ingress."""
-OUTSIDE_NAMESPACES: Final = ("Node", "PersistentVolume")
+CLUSTER_SCOPED_KINDS: Final = ("Node", "PersistentVolume")
 """The cluster-scoped kinds that a description without a "Namespace" may be about."""
-FAMILIES: Final = {
+KINDS_BY_LABEL: Final = {
     "Namespace": {"Pod", CLAIM, "workload"},
-    **{label: {"other"} for label in OF_OTHER_KINDS},
+    **{label: {"other"} for label in LABELS_OF_OTHER_KINDS},
     "StorageClass": {CLAIM, "PersistentVolume"},
     **{label: {"workload"} for label in _WORKLOAD_SIGNS},
     **{
         label: {layout.kind}
         for layout in LAYOUTS
         if layout.kind in ("Pod", "Node", CLAIM, "PersistentVolume")
-        for label in layout.signs
+        for label in layout.distinctive_labels
     },
 }
 """For a label, the kinds whose description can have it. "workload" and "other" cover several.

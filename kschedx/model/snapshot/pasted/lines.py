@@ -14,7 +14,7 @@ from kschedx.model.ecosystem.event_phrases import PHRASES
 
 FENCE: Final = "```"
 """The line that replaces any start or end of a code block, such as "~~~" or "</pre>"."""
-CUT: Final = re.compile(
+OMISSION_MARK: Final = re.compile(
     r"(?i)\s*+(?:#\s*+)?(?:[\[(<]? ?(?:\.{2,}|…+) ?[\])>]?"
     r"|(?:[-\[(<.… ]{1,9}|(?<= ))[a-z ]{0,20}(?:snip|cut|omitted|truncated|redacted"
     r"|removed)[a-z ]{0,30}[-\])>.… ]{1,9})$"

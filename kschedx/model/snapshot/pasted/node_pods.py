@@ -21,11 +21,11 @@ from kschedx.model.snapshot.pasted.layouts import ALLOCATED
 _UNLIMITED: Final = {"cpu": "1M", "memory": "1Ei", "ephemeral-storage": "1Ei", "pods": "1M"}
 """Amounts that exceed any request, for a node whose allocatable resources are unknown."""
 _RUNNING: Final = PodStatus(phase="Running")
-Unknown = dict[tuple[type[Object], str], frozenset[str]]
+UnknownFieldsByObject = dict[tuple[type[Object], str], frozenset[str]]
 """The paths of the fields that the text does not show, by each object's type and key."""
 
 
-def most_allocatable(node: Draft) -> dict[str, str]:
+def allocatable_upper_bounds(node: Draft) -> dict[str, str]:
     """Return upper bounds for the allocatable resources of a node whose description lacks some.
 
     With upper bounds, no pod is rejected because of an amount that is unknown.
@@ -42,7 +42,9 @@ def most_allocatable(node: Draft) -> dict[str, str]:
 class NodeTables:
     """Makes each node as full as the table of its pods in `kubectl describe node` says."""
 
-    def __init__(self, known_pods: Mapping[str, Pod], unknown_fields: Unknown) -> None:
+    def __init__(
+        self, known_pods: Mapping[str, Pod], unknown_fields: UnknownFieldsByObject
+    ) -> None:
         """`known_pods` has the pods that were read from other text or from files, by key."""
         waiting = [pod for pod in known_pods.values() if not pod.spec.node_name]
         self._known_pods = known_pods
@@ -68,7 +70,7 @@ class NodeTables:
             key = f"{namespace}/{pod_name}"
             requests = (("cpu", cpu), ("memory", memory))
             if (pod := self._known_pods.get(key)) is None:
-                metadata = ObjectMeta(pod_name, namespace, unknown.UID + key)
+                metadata = ObjectMeta(pod_name, namespace, unknown.UNKNOWN_UID_PREFIX + key)
                 yield self._stand_in_pod(metadata, node_name, requests)
                 continue
             remainder -= _pod_requests(pod)
@@ -91,7 +93,9 @@ class NodeTables:
             if amount > 0
         )
         if remaining_requests:
-            metadata = ObjectMeta(f"pods-of-{node_name}", "unknown", unknown.UID + node_name)
+            metadata = ObjectMeta(
+                f"pods-of-{node_name}", "unknown", unknown.UNKNOWN_UID_PREFIX + node_name
+            )
             yield self._stand_in_pod(metadata, node_name, remaining_requests)
 
     def _totals_outside_table(self, node: Draft) -> Counter[str]:

@@ -7,13 +7,13 @@ has begun, because no kind has both labels.
 
 from typing import Final
 
-from kschedx.model.snapshot.pasted.described import PARENTS
-from kschedx.model.snapshot.pasted.layouts import FAMILIES, LAYOUTS, OUTSIDE_NAMESPACES
+from kschedx.model.snapshot.pasted.described import PARENT_LABELS
+from kschedx.model.snapshot.pasted.layouts import CLUSTER_SCOPED_KINDS, KINDS_BY_LABEL, LAYOUTS
 
 KNOWN_LABELS: Final = frozenset(
     {
         "Events",
-        *(label for layout in LAYOUTS for label in layout.signs),
+        *(label for layout in LAYOUTS for label in layout.distinctive_labels),
         *(row.label for layout in LAYOUTS for row in layout.rows),
     }
 )
@@ -27,7 +27,7 @@ class ObjectLabels:
         """`second_line` follows the name. There, kubectl prints the namespace, if any."""
         self._seen: set[str] = set()
         is_cluster_scoped = second_line.lstrip().startswith("Labels:")
-        self._possible_kinds = {*OUTSIDE_NAMESPACES} if is_cluster_scoped else None
+        self._possible_kinds = {*CLUSTER_SCOPED_KINDS} if is_cluster_scoped else None
         """The kinds that can have all labels so far; None for any kind."""
         self._has_lost_indentation = False
 
@@ -38,9 +38,9 @@ class ObjectLabels:
         """
         # A line such as "Containers:" is always followed by indented lines. Without indentation,
         # nested labels look like the object's own, and may well repeat.
-        if previous_line.removesuffix(":") in PARENTS:
+        if previous_line.removesuffix(":") in PARENT_LABELS:
             self._has_lost_indentation = True
-        kinds = FAMILIES.get(label, self._possible_kinds)
+        kinds = KINDS_BY_LABEL.get(label, self._possible_kinds)
         if kinds is not None and self._possible_kinds is not None:
             kinds = kinds & self._possible_kinds
         if not self._has_lost_indentation and (label in self._seen or kinds == set()):

@@ -12,12 +12,12 @@ from typing import Final
 from kschedx.model.api.meta import OWNER_GROUPS
 from kschedx.model.snapshot.pasted import sections
 from kschedx.model.snapshot.pasted.sections import (
-    Raw,
+    JsonFields,
     Section,
     SectionField,
     fields,
     flag,
-    named,
+    named_items,
     number,
     text,
 )
@@ -94,7 +94,7 @@ conditions: Final = sections.lines(
 )
 
 
-def _read_container(section: Section) -> Raw:
+def _read_container(section: Section) -> JsonFields:
     """Read the image, resources and ports of one container."""
     container = _read_image_and_ports(section) | {"resources": resources(section)}
     # "Ports" and "Host Ports" are two lists in the same order, such as "80/TCP, 443/TCP".
@@ -107,11 +107,11 @@ def _read_container(section: Section) -> Raw:
     return container
 
 
-def container_statuses(section: Section) -> list[Raw]:
+def container_statuses(section: Section) -> list[JsonFields]:
     """Read the status of each container that has one."""
     statuses = (
         {"name": container.label, **_read_container_status(container)}
-        for container in sections.outline(section.below)
+        for container in sections.split_sections(section.below)
     )
     # Without the line on readiness, a container that has finished would seem to be unfinished.
     return [
@@ -121,7 +121,7 @@ def container_statuses(section: Section) -> list[Raw]:
     ]
 
 
-def volume_source(section: Section) -> Raw:
+def volume_source(section: Section) -> JsonFields:
     """Read the source of a pod's volume or of a PersistentVolume.
 
     The result is empty for a type that kschedx does not need, and for a claim whose name is cut
@@ -133,11 +133,11 @@ def volume_source(section: Section) -> Raw:
     return {source.pop("type"): source} if "type" in source else {}
 
 
-containers: Final = named(_read_container)
-volumes: Final = named(volume_source)
+containers: Final = named_items(_read_container)
+volumes: Final = named_items(volume_source)
 
 
-def tolerations(section: Section) -> list[Raw]:
+def tolerations(section: Section) -> list[JsonFields]:
     """Read lines such as "gpu=true:NoSchedule" and "spot:NoExecute op=Exists for 300s"."""
     lines = section.items
     if not lines and section.value != "<none>":
@@ -148,7 +148,7 @@ def tolerations(section: Section) -> list[Raw]:
     ]
 
 
-def pod_conditions(section: Section) -> list[Raw]:
+def pod_conditions(section: Section) -> list[JsonFields]:
     """Read a pod's conditions, except PodScheduled=False.
 
     That condition is printed without its message. The event FailedScheduling supplies both.
@@ -170,20 +170,20 @@ def node_name(section: Section) -> str:
     return (sections.word(section) or "").partition("/")[0]
 
 
-def owners(section: Section) -> list[Raw]:
+def owners(section: Section) -> list[JsonFields]:
     """Read "ReplicaSet/web-5d" as ownerReferences. The API group is inferred from the kind."""
-    kind, name = sections.matched(r"(\w+)/(\S+)", section.value).groups()
+    kind, name = sections.require_match(r"(\w+)/(\S+)", section.value).groups()
     version = f"{OWNER_GROUPS[kind]}/v1" if OWNER_GROUPS.get(kind) else ""
     return [{"kind": kind, "name": name, "apiVersion": version, "controller": True}]
 
 
-def phase(section: Section) -> Raw:
+def phase(section: Section) -> JsonFields:
     """Read "Pending" as the phase, or "Terminating (lasts 5m)" as a deletionTimestamp.
 
     The deletionTimestamp is an age in seconds. It is converted later, when the time is known.
     """
-    match = sections.matched(r"(\w*)(?: \((?:lasts|since|expires) (.*)\))?", section.value)
+    match = sections.require_match(r"(\w*)(?: \((?:lasts|since|expires) (.*)\))?", section.value)
     name, duration = match.groups()
     if duration is None:
         return {"status": {"phase": name}}
-    return {"metadata": {"deletionTimestamp": sections.seconds(duration) or 0}}
+    return {"metadata": {"deletionTimestamp": sections.parse_age(duration) or 0}}

@@ -14,20 +14,20 @@ from kschedx.base.record import Record, field, replace
 from kschedx.model.snapshot.pasted import events, tables, top
 from kschedx.model.snapshot.pasted.commands import (
     PastedCommand,
-    is_typed,
+    is_prompt_or_command,
     namespace_of_top,
     read_command,
 )
 from kschedx.model.snapshot.pasted.described import (
-    LOOSE,
+    CONTINUATION_INDENT,
     NO_EVENTS,
-    SEAM,
+    UNMARKED_CUT,
     Draft,
     read_described,
 )
 from kschedx.model.snapshot.pasted.events import EventRow
-from kschedx.model.snapshot.pasted.layouts import FAMILIES
-from kschedx.model.snapshot.pasted.lines import CUT, FENCE, clean_lines, indentation
+from kschedx.model.snapshot.pasted.layouts import KINDS_BY_LABEL
+from kschedx.model.snapshot.pasted.lines import FENCE, OMISSION_MARK, clean_lines, indentation
 from kschedx.model.snapshot.pasted.object_labels import KNOWN_LABELS, ObjectLabels
 from kschedx.model.snapshot.pasted.subjects import kind_of_events
 from kschedx.model.snapshot.unknown_fields import UNNAMED
@@ -83,11 +83,11 @@ class Scrap(Record):
     drafts: list[Draft] = field(default_factory=list)
     """The objects, each as far as the scrap shows it."""
     events: list[EventRow] = field(default_factory=list)
-    use: list[top.UseRow] = field(default_factory=list)
+    top_rows: list[top.TopRow] = field(default_factory=list)
     """The rows of `kubectl top pods`."""
     data: str = ""
     """The text of YAML or JSON."""
-    is_followed: bool = False
+    precedes_description: bool = False
     """Whether the description of a named object comes next, as when several are described."""
 
 
@@ -101,7 +101,7 @@ MESSAGE: Final = "message"
 """A well-known message outside any row, such as "0/3 nodes are available: ..."."""
 DATA: Final = "data"
 """YAML or JSON."""
-USE: Final = "use"
+TOP_TABLE: Final = "use"
 """A table of `kubectl top pods`."""
 EMPTY: Final = "empty"
 """kubectl's answer "No resources found"."""
@@ -127,7 +127,7 @@ class Scanner:
         """The namespace that was described last, whose quotas and limits follow it."""
         self._no_fragment_before = 0
         """The index up to which `_read_fragment` has already failed."""
-        self.passed_lines = 0
+        self.unrecognized_lines = 0
         """The number of lines so far that were not understood: neither a scrap nor a command."""
 
     def scraps(self) -> Iterator[Scrap]:
@@ -149,13 +149,13 @@ class Scanner:
             if scrap is not None:
                 may_end_object = scrap.form in (DESCRIBED, EVENTS)
                 is_followed = may_end_object and self._starts_object(self._next_non_empty(self._at))
-                yield replace(scrap, is_followed=is_followed)
-            elif is_typed(line):
+                yield replace(scrap, precedes_description=is_followed)
+            elif is_prompt_or_command(line):
                 self._command = read_command(line) or PastedCommand()
             elif line.lstrip().startswith("Environment:"):
                 self._skip_environment()
             elif not _has_no_content(line):
-                self.passed_lines += 1
+                self.unrecognized_lines += 1
             self._at = max(self._at, start + 1)
 
     def _new_scrap(self, form: str) -> Scrap:
@@ -186,7 +186,9 @@ class Scanner:
         line = self._lines[index]
         is_row = events.read_event(line) or tables.table_of(line) or tables.read_lone_row(line)
         is_heading = _EVENTS_HEADING.match(line) or top.HEADING.fullmatch(line)
-        return bool(is_row or is_typed(line) or self._starts_object(index) or is_heading)
+        return bool(
+            is_row or is_prompt_or_command(line) or self._starts_object(index) or is_heading
+        )
 
     def _starts_object(self, index: int) -> bool:
         """Return whether a line is the "Name:" that begins the description of an object."""
@@ -195,7 +197,7 @@ class Scanner:
         second_line = self._lines[self._next_non_empty(index + 1)]
         label = _LABEL.match(second_line)
         if label is None:
-            return bool(CUT.match(second_line))
+            return bool(OMISSION_MARK.match(second_line))
         # These two follow a nested "Name:", as in the "Volume Claims" of a StatefulSet.
         return label[1] in KNOWN_LABELS - {"Type", "StorageClass"}
 
@@ -238,9 +240,11 @@ class Scanner:
         # If a less indented label follows, these lines were only nested in another section.
         next_line = self._lines[end]
         is_nested = bool(_LABEL.match(next_line)) and indentation(next_line) < len(margin)
-        looks_like_output = _ALIGNED_LABEL.match(line) or (label[1] in FAMILIES and len(body) > 1)
+        looks_like_output = _ALIGNED_LABEL.match(line) or (
+            label[1] in KINDS_BY_LABEL and len(body) > 1
+        )
         if looks_like_output and not is_nested:
-            draft = self._add_object([f"Name: {UNNAMED}", SEAM], body, scrap)
+            draft = self._add_object([f"Name: {UNNAMED}", UNMARKED_CUT], body, scrap)
             # These kinds are recognized by labels that too many other texts have.
             if draft is not None and draft.kind not in ("", "Namespace", "CSINode", "LimitRange"):
                 return scrap
@@ -254,7 +258,7 @@ class Scanner:
         `lines` has the object's first lines, and gets the `body` appended.
         """
         for body_line in body:
-            is_unlabelled = body_line.startswith(LOOSE) and body_line != SEAM
+            is_unlabelled = body_line.startswith(CONTINUATION_INDENT) and body_line != UNMARKED_CUT
             if is_unlabelled and len(lines[-1]) >= _MIN_WRAPPED_LENGTH:
                 lines[-1] += f" {body_line.lstrip()}"
             else:
@@ -362,18 +366,18 @@ class Scanner:
             return None
         else:
             belongs = bool(
-                is_nested or CUT.match(line) or (not after_gap and self._object_goes_on())
+                is_nested or OMISSION_MARK.match(line) or (not after_gap and self._object_goes_on())
             )
         if not belongs:
             return None
         self._at += 1
         # Except inside a value, an empty line before a nested one suggests that lines are missing.
         if is_nested and after_gap and min(map(indentation, (line, previous))) < _VALUE_DEPTH:
-            return f"{SEAM}\n{line}"
-        if label or is_nested or CUT.match(line) or not previous:
+            return f"{UNMARKED_CUT}\n{line}"
+        if label or is_nested or OMISSION_MARK.match(line) or not previous:
             return line
         # The rest of a wrapped line belongs to the section above, which may then be unreadable.
-        return LOOSE + line
+        return CONTINUATION_INDENT + line
 
     def _object_goes_on(self) -> bool:
         """Return whether nested lines or known labels follow the current line in its paragraph."""
@@ -385,7 +389,7 @@ class Scanner:
     def _paragraph(self, start: int, end: re.Pattern[str]) -> Iterator[str]:
         """Yield a few lines from `start` on, up to an empty one, a command or a match of `end`."""
         for line in self._lines[start : start + _MAX_MESSAGE_LINES]:
-            if line in ("", FENCE) or end.match(line) or is_typed(line):
+            if line in ("", FENCE) or end.match(line) or is_prompt_or_command(line):
                 return
             yield line
 
@@ -432,13 +436,15 @@ class Scanner:
             later.startswith(" ") and events.read_event(later)
             for later in self._paragraph(index, _LABEL)
         )
-        return bool(is_rest_of_message or events.HEADING.fullmatch(line) or CUT.match(line))
+        return bool(
+            is_rest_of_message or events.HEADING.fullmatch(line) or OMISSION_MARK.match(line)
+        )
 
     def _ends_message(self, index: int) -> bool:
         """Return whether a line evidently starts something else, and so continues no message."""
         line = self._lines[index]
         return bool(
-            CUT.match(line)
+            OMISSION_MARK.match(line)
             or events.HEADING.fullmatch(line)
             or self._starts_output(index)
             or line.lstrip().startswith(("NAME", "# ", "apiVersion:", "kind:", '{"'))
@@ -470,13 +476,13 @@ class Scanner:
         lines_above = (self._lines[index] for index in reversed(range(self._at)))
         command_line = next((text for text in lines_above if text not in ("", FENCE)), "")
         namespace = namespace_of_top(command_line)
-        scrap = self._new_scrap(USE)
+        scrap = self._new_scrap(TOP_TABLE)
         self._at += 1
         while True:
             index = self._next_non_empty(self._at)
             if row := top.read_row(heading, self._lines[index], namespace):
-                scrap.use.append(row)
-            elif not CUT.match(self._lines[index]):
+                scrap.top_rows.append(row)
+            elif not OMISSION_MARK.match(self._lines[index]):
                 return scrap
             self._at = index + 1
 
@@ -493,7 +499,7 @@ class Scanner:
             index = self._next_non_empty(self._at)
             if draft := table.read(line, self._lines[index]):
                 scrap.drafts.append(draft)
-            elif not CUT.match(self._lines[index]):
+            elif not OMISSION_MARK.match(self._lines[index]):
                 return scrap
             self._at = index + 1
 
@@ -513,11 +519,11 @@ class Scanner:
         line = self._lines[self._at]
         if line == FENCE:
             return True
-        if not line or CUT.match(line):
+        if not line or OMISSION_MARK.match(line):
             return False
         if indentation(line) > margin:
             return not self._lines[self._at - 1] and self._starts_object(self._at)
-        return not _DATA_LINE.match(line, margin) or is_typed(line)
+        return not _DATA_LINE.match(line, margin) or is_prompt_or_command(line)
 
     def _read_message(self, line: str) -> Scrap | None:
         """Read a well-known message that is in no row of events, as in prose or in a log."""
@@ -541,7 +547,9 @@ def _has_no_content(line: str) -> bool:
     """Return whether a line is empty, a fence, a heading or a mark such as "..."."""
     if line in ("", FENCE):
         return True
-    return bool(_FRAMING_LINE.fullmatch(line) or CUT.match(line) or events.HEADING.fullmatch(line))
+    return bool(
+        _FRAMING_LINE.fullmatch(line) or OMISSION_MARK.match(line) or events.HEADING.fullmatch(line)
+    )
 
 
 def _is_event_row(line: str, margin: str) -> bool:

@@ -1,9 +1,10 @@
 """The building blocks for reading the output of `kubectl describe`.
 
-`outline` splits the output into sections: a line "Label: value" with the lines indented below it.
-A reader is a function that takes one section and returns its value as it would be in JSON. This
-module has readers of single values, such as `number`, and functions that build larger readers, such
-as `fields`. A notation is the way in which kubectl prints one type of value, such as a date.
+`split_sections` splits the output into sections: a line "Label: value" with the lines indented
+below it. A reader is a function that takes one section and returns its value as it would be in
+JSON. This module has readers of single values, such as `number`, and functions that build larger
+readers, such as `fields`. A notation is the way in which kubectl prints one type of value, such as
+a date.
 
 A reader raises ValueError or LookupError for text that is not in its notation.
 
@@ -20,9 +21,9 @@ from typing import Any, Final, NamedTuple
 
 from kschedx.model.api.quantity import is_quantity
 
-Raw = dict[str, Any]
+JsonFields = dict[str, Any]
 """The fields of an object, or of a part of one, as they would be in JSON."""
-NOTHING: Final = ("", "<none>", "<unset>", "<nil>")
+EMPTY_VALUES: Final = ("", "<none>", "<unset>", "<nil>")
 """What kubectl prints for a field without a value."""
 AGE: Final = r"(?:<\w+>|(?:\d{1,3}[ydhms]){1,3})"
 """Pattern of an age such as "2m30s", or of a placeholder such as "<unknown>"."""
@@ -56,7 +57,7 @@ class Section(NamedTuple):
         return [
             stripped
             for line in (self.value, *self.below)
-            if (stripped := line.strip()) not in NOTHING
+            if (stripped := line.strip()) not in EMPTY_VALUES
         ]
 
     @property
@@ -70,7 +71,7 @@ class Section(NamedTuple):
 Reader = Callable[[Section], Any]
 
 
-def outline(lines: Sequence[str]) -> list[Section]:
+def split_sections(lines: Sequence[str]) -> list[Section]:
     """Split lines into the sections that are indented like the first one."""
     sections: list[Section] = []
     deeper_indent = " " * (len(lines[0]) - len(lines[0].lstrip()) + 1) if lines else ""
@@ -85,7 +86,7 @@ def outline(lines: Sequence[str]) -> list[Section]:
     return sections
 
 
-def set_field(target: Raw, path: str, value: Any) -> None:
+def set_field(target: JsonFields, path: str, value: Any) -> None:
     """Set a nested field such as "spec.nodeName". Dictionaries are merged, and None sets nothing.
 
     If the path is empty or ends in a dot, `value` is a dictionary of several fields to set there.
@@ -98,7 +99,7 @@ def set_field(target: Raw, path: str, value: Any) -> None:
     _merge(target, {last: value} if last else value)
 
 
-def _merge(target: Raw, part: Raw) -> None:
+def _merge(target: JsonFields, part: JsonFields) -> None:
     for key, value in part.items():
         if isinstance(value, dict) and isinstance(target.get(key), dict):
             _merge(target[key], value)
@@ -106,7 +107,7 @@ def _merge(target: Raw, part: Raw) -> None:
             target[key] = value
 
 
-def matched(pattern: str, text: str) -> re.Match[str]:
+def require_match(pattern: str, text: str) -> re.Match[str]:
     """Match the whole text against a pattern. Raises ValueError if it does not match."""
     if (match := re.fullmatch(pattern, text)) is None:
         raise ValueError(pattern)
@@ -120,20 +121,22 @@ def quantity(value: str) -> str:
     return value
 
 
-def pairs(value: str) -> dict[str, str]:
+def parse_labels(value: str) -> dict[str, str]:
     """Read labels such as "app=web,tier=front"."""
-    matches = (matched(_LABEL_PAIR, pair) for pair in value.split(",") if pair not in NOTHING)
+    matches = (
+        require_match(_LABEL_PAIR, pair) for pair in value.split(",") if pair not in EMPTY_VALUES
+    )
     return {match[1]: match[2] for match in matches}
 
 
-def seconds(age: str) -> int | None:
+def parse_age(age: str) -> int | None:
     """Convert an age such as "2m30s" to seconds; None for "<unknown>" or any other text."""
     parts = re.findall(r"(\d+)([ydhms])", age) if re.fullmatch(AGE, age) else ()
     return sum(int(count) * _SECONDS_PER_UNIT[unit] for count, unit in parts) if parts else None
 
 
 @lru_cache(maxsize=4096)
-def before(now: datetime, age: int) -> str:
+def timestamp_before(now: datetime, age: int) -> str:
     """Return the timestamp `age` seconds before `now`, or after it if `age` is negative."""
     seconds_ago = max(-(10**9), min(age, 10**9))  # at most about 30 years
     return f"{now - timedelta(seconds=seconds_ago):%Y-%m-%dT%H:%M:%SZ}"
@@ -146,18 +149,18 @@ def _parse_date(value: str) -> str | None:
     return f"{moment.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}" if moment.year in _YEARS else None
 
 
-def _parse_selector(value: str) -> Raw | None:
+def _parse_selector(value: str) -> JsonFields | None:
     """Read a label selector such as "app=web,tier in (a,b),!old"; None if there is none."""
     if value in ("<unset>", "<error>"):
         return None
-    match_labels = Raw()
-    expressions = list[Raw]()
+    match_labels = JsonFields()
+    expressions = list[JsonFields]()
     # Split at the commas outside parentheses.
-    for part in re.findall(r"[^,(]+(?:\([^()]*\))?", "" if value in NOTHING else value):
+    for part in re.findall(r"[^,(]+(?:\([^()]*\))?", "" if value in EMPTY_VALUES else value):
         if "=" in part:
-            match_labels |= pairs(part)
+            match_labels |= parse_labels(part)
             continue
-        match = matched(r"(!?)([\w./-]+)(?: (\w+) \((.*)\))?", part)
+        match = require_match(r"(!?)([\w./-]+)(?: (\w+) \((.*)\))?", part)
         negation, key, operator_word, listed_values = match.groups()
         if operator_word:
             operator = _OPERATORS[operator_word]
@@ -172,14 +175,14 @@ def _parse_selector(value: str) -> Raw | None:
 _NOTATIONS: Final[dict[str, tuple[str, Callable[[str], Any]]]] = {
     "": (r"[\w./-]++", str),
     "name": (r"[a-z0-9][\w.-]*+", str),
-    "word": (r"\S++", lambda cell: None if cell in NOTHING else cell),
+    "word": (r"\S++", lambda cell: None if cell in EMPTY_VALUES else cell),
     "text": (".*", str),
     "number": (r"-?\d{1,18}", int),
     "share": (r"\d{1,9}%?", lambda cell: cell if cell.endswith("%") else int(cell)),
     "status": ("True|False|Unknown", str),
     "amount": (r"\S++", quantity),
     "date": (r"\w{3}, +\d\d \w{3} \d{4} \d\d:\d\d:\d\d [+-]\d{4}", _parse_date),
-    "age": (AGE, seconds),
+    "age": (AGE, parse_age),
     "list": (".*", lambda cell: re.findall(r"[^][, ]+", cell)),
     "modes": (
         r"\[.*\]|[A-Z,]++",
@@ -195,7 +198,7 @@ percentage.
 """
 
 
-def template(pattern: str) -> Callable[[str], Raw]:
+def template(pattern: str) -> Callable[[str], JsonFields]:
     """Return a function that reads one line into fields.
 
     `pattern` is a regular expression with placeholders "{path:notation}". For example,
@@ -209,9 +212,9 @@ def template(pattern: str) -> Callable[[str], Raw]:
 
     line_pattern = _PLACEHOLDER.sub(to_group, pattern)
 
-    def read(text: str) -> Raw:
-        values: Raw = {}
-        cells = matched(line_pattern, text).groups()
+    def read(text: str) -> JsonFields:
+        values: JsonFields = {}
+        cells = require_match(line_pattern, text).groups()
         for (path, notation), cell in zip(placeholders, cells, strict=True):
             if cell is not None:  # None is an optional part that the line lacks
                 _, convert = _NOTATIONS[notation]
@@ -237,7 +240,7 @@ def value(notation: str) -> Reader:
     """Return a reader of a section with one value in this notation. It reads "<none>" as None."""
     pattern, convert = _NOTATIONS[notation]
     return lambda section: (
-        None if section.value in NOTHING else convert(matched(pattern, section.value)[0])
+        None if section.value in EMPTY_VALUES else convert(require_match(pattern, section.value)[0])
     )
 
 
@@ -259,21 +262,21 @@ def flag(section: Section) -> bool:
     return section.value.lower() in ("true", "yes")
 
 
-def selector(section: Section) -> Raw | None:
+def selector(section: Section) -> JsonFields | None:
     """Read a label selector. "<none>" selects everything."""
     return _parse_selector(section.value)
 
 
 def labels(section: Section) -> dict[str, str]:
     """Read labels, whether each has its own line or commas separate them."""
-    return pairs(",".join(section.items))
+    return parse_labels(",".join(section.items))
 
 
 def quantities(section: Section) -> dict[str, str]:
     """Read lines such as "cpu: 500m"."""
     if not section.below:
         raise ValueError("no amounts")
-    return {entry.label: quantity(entry.value) for entry in outline(section.below)}
+    return {entry.label: quantity(entry.value) for entry in split_sections(section.below)}
 
 
 class SectionField(NamedTuple):
@@ -290,21 +293,21 @@ class SectionField(NamedTuple):
     always: bool = False
     """Whether kubectl always prints the section, so that the field is unknown without it."""
 
-    def fill(self, target: Raw, section: Section, prefix: str = "") -> None:
+    def fill(self, target: JsonFields, section: Section, prefix: str = "") -> None:
         """Read the section into `target`, below a `prefix` such as "spec.template."."""
         path = prefix if self.path.startswith("+") else prefix + self.path
         set_field(target, path, self.read(section))
 
 
-def fields(*rows: SectionField) -> Callable[[Section], Raw]:
+def fields(*rows: SectionField) -> Callable[[Section], JsonFields]:
     """Return a reader of a section that has these sections nested in it.
 
     Of two nested sections with the same label, the first counts.
     """
 
-    def read(section: Section) -> Raw:
-        values: Raw = {}
-        children = {child.label: child for child in reversed(outline(section.below))}
+    def read(section: Section) -> JsonFields:
+        values: JsonFields = {}
+        children = {child.label: child for child in reversed(split_sections(section.below))}
         for row in rows:
             if row.always or row.label in children:
                 row.fill(values, children[row.label])  # KeyError if a required one is missing
@@ -313,11 +316,11 @@ def fields(*rows: SectionField) -> Callable[[Section], Raw]:
     return read
 
 
-def named(read: Callable[[Section], Raw]) -> Reader:
+def named_items(read: Callable[[Section], JsonFields]) -> Reader:
     """Return a reader of a list whose items have their names as labels, as containers do."""
 
-    def read_all(section: Section) -> list[Raw]:
-        children = outline(section.below)
+    def read_all(section: Section) -> list[JsonFields]:
+        children = split_sections(section.below)
         lacks_items = not children and section.value != "<none>"
         # An item's own line has only "NAME:". A line with a value means that this line is missing.
         if lacks_items or any(child.value for child in children):
@@ -333,11 +336,11 @@ def series(*rows: SectionField) -> Reader:
     Each item has the sections in `rows`, and the last of those ends the item.
     """
 
-    def read(section: Section) -> list[Raw]:
+    def read(section: Section) -> list[JsonFields]:
         items = []
-        item: Raw = {}
+        item: JsonFields = {}
         row_by_label = {row.label: row for row in rows}
-        for child in outline(section.below):
+        for child in split_sections(section.below):
             if row := row_by_label.get(child.label):
                 row.fill(item, child)
                 if row is rows[-1]:

@@ -102,7 +102,7 @@ def kind_of_events(events: Iterable[EventRow]) -> str:
     return next(filter(None, map(kind_of_event, events)), "")
 
 
-def named_in(kind: str, events: Sequence[EventRow]) -> Key | None:
+def object_named_in(kind: str, events: Sequence[EventRow]) -> Key | None:
     """Return the object of this kind that the events' messages name; None if they name none.
 
     The key's namespace is empty if no message states it.

@@ -16,7 +16,13 @@ from kschedx.model.ecosystem.kubelet import IMAGE_ERRORS, IN_PROGRESS, OUT_OF, R
 from kschedx.model.snapshot import unknown_fields as unknown
 from kschedx.model.snapshot.pasted.described import Draft
 from kschedx.model.snapshot.pasted.layouts import CLAIM
-from kschedx.model.snapshot.pasted.sections import NOTHING, Raw, pairs, set_field, template
+from kschedx.model.snapshot.pasted.sections import (
+    EMPTY_VALUES,
+    JsonFields,
+    parse_labels,
+    set_field,
+    template,
+)
 
 _NAMESPACE: Final = "(?:{metadata.namespace:name} +)?"
 _NAME: Final = "(?:[a-z0-9.]+/)?{metadata.name:name} +"
@@ -72,7 +78,7 @@ def _fill_pod(draft: Draft, state: str, more: list[str]) -> None:
     has_node = state not in ("Pending", "SchedulingGated")
     if _IP_AND_NODE.match(" ".join(more)):
         _ip, node, *rest = more
-        set_field(value, unknown.NODE_NAME, "" if node in NOTHING else node)
+        set_field(value, unknown.NODE_NAME, "" if node in EMPTY_VALUES else node)
         if rest and re.fullmatch(r"[\w.-]+", rest[0]):
             set_field(value, unknown.NOMINATED, rest[0])
         draft.unknown.remove(unknown.NODE_NAME)
@@ -97,7 +103,7 @@ def _fill_node(draft: Draft, state: str, more: list[str]) -> None:
     _set_ready(draft.value, is_ready="Ready" in state.split(","))
 
 
-def _set_ready(value: Raw, *, is_ready: bool) -> None:
+def _set_ready(value: JsonFields, *, is_ready: bool) -> None:
     set_field(value, unknown.CONDITIONS, [{"type": "Ready", "status": str(is_ready)}])
 
 
@@ -124,7 +130,7 @@ class Table(NamedTuple):
     kind: str
     heading: str
     """The pattern of the start of the heading, after the column NAME."""
-    cells: Callable[[str], Raw]
+    cells: Callable[[str], JsonFields]
     """The function that reads a row into fields. It raises ValueError for any other line."""
     fill: Callable[[Draft, str, list[str]], None]
     """The function that adds the fields that follow from STATUS and the columns after the age."""
@@ -141,7 +147,7 @@ class Table(NamedTuple):
             state = draft.value.get("state", "")
             more = draft.value.get("more", "").split()
             if heading.endswith("LABELS") and more:  # --show-labels
-                set_field(draft.value, unknown.LABELS, pairs(more[-1]))
+                set_field(draft.value, unknown.LABELS, parse_labels(more[-1]))
                 draft.unknown.remove(unknown.LABELS)
         except ValueError:
             return None
@@ -152,7 +158,9 @@ class Table(NamedTuple):
         return draft if fits_heading else None
 
 
-def _row_reader(pattern: str, end: str = "", start: str = _NAMESPACE) -> Callable[[str], Raw]:
+def _row_reader(
+    pattern: str, end: str = "", start: str = _NAMESPACE
+) -> Callable[[str], JsonFields]:
     """Return a function that reads a row, given the `pattern` of its cells between name and age.
 
     `start` is the pattern of the cells before the name, and `end` of those right after the age.

@@ -22,7 +22,7 @@ _ROW: Final = re.compile(r" *+((?:[\w.-]++ ++){1,3}?)(\d{1,9})m +(\d{1,9})Mi(?: 
 """Pattern of a row. Its groups are the one to three names, the millicores and the mebibytes."""
 
 
-class UseRow(NamedTuple):
+class TopRow(NamedTuple):
     """One row of `kubectl top pods`. A name that the text does not give is empty."""
 
     namespace: str
@@ -32,7 +32,7 @@ class UseRow(NamedTuple):
     memory_mebibytes: int
 
 
-def read_row(heading: re.Match[str], line: str, namespace: str) -> UseRow | None:
+def read_row(heading: re.Match[str], line: str, namespace: str) -> TopRow | None:
     """Read a row of the table with this heading; None if the line is no such row.
 
     `namespace` is that of the command, for a table without the column NAMESPACE.
@@ -50,11 +50,11 @@ def read_row(heading: re.Match[str], line: str, namespace: str) -> UseRow | None
     if has_namespace:
         namespace = names.pop(0)
     container = names[1] if len(names) > 1 else ""
-    return UseRow(namespace, names[0], container, int(row[2]), int(row[3]))
+    return TopRow(namespace, names[0], container, int(row[2]), int(row[3]))
 
 
 def metrics_of(
-    rows: Iterable[UseRow], pods: Iterable[Pod], default_namespace: str
+    rows: Iterable[TopRow], pods: Iterable[Pod], default_namespace: str
 ) -> Iterator[PodMetrics]:
     """Join the rows of each pod into its PodMetrics.
 
@@ -65,7 +65,7 @@ def metrics_of(
     for pod in pods:
         is_ambiguous = pod.name in namespace_by_name
         namespace_by_name[pod.name] = default_namespace if is_ambiguous else pod.namespace
-    by_pod = defaultdict[tuple[str, str], dict[str, list[UseRow]]](dict)
+    by_pod = defaultdict[tuple[str, str], dict[str, list[TopRow]]](dict)
     for row in rows:
         namespace = row.namespace or namespace_by_name.get(row.pod, default_namespace)
         by_pod[row.pod, namespace].setdefault(row.container, []).append(row)
@@ -76,7 +76,7 @@ def metrics_of(
         yield PodMetrics(metadata=ObjectMeta(name, namespace), containers=containers)
 
 
-def _peak_usage(samples: list[UseRow]) -> ContainerMetrics:
+def _peak_usage(samples: list[TopRow]) -> ContainerMetrics:
     """Return the highest CPU and memory in the rows of one container, from several tables."""
     cpu = max(sample.cpu_milli for sample in samples)
     memory = max(sample.memory_mebibytes for sample in samples)

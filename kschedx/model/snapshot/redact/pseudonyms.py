@@ -12,12 +12,16 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Final, Protocol
 
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.model.api.label_syntax import has_value_shape, label_key_error, label_value_error
-from kschedx.model.api.node import short_name
+from kschedx.model.api.label_syntax import (
+    has_label_value_syntax,
+    label_key_error,
+    label_value_error,
+)
+from kschedx.model.api.node import shorten_image_digest
 from kschedx.model.api.numbers import parse_integer
 from kschedx.model.snapshot.redact import public_words
 
-VALUE: Final = "value"
+LABEL_VALUE: Final = "value"
 """The `role` that marks a string as a label value, and the prefix of its pseudonym."""
 
 _GCE_ZONE: Final = lazy_compile(r"([a-z]+-[a-z]+\d+)-([a-z])")
@@ -31,7 +35,7 @@ _MAX_VALUE_LENGTH: Final = 63
 """The maximum length of a valid label value."""
 
 
-class Names(Protocol):
+class StringVisitor(Protocol):
     """A visitor that gets each string of an object and returns its replacement."""
 
     def keeps(self, text: str) -> bool:
@@ -87,7 +91,7 @@ class Collector:
         zone = _GCE_ZONE.fullmatch(text)
         if zone is not None:  # a zone's pseudonym is built from that of its region
             self.text(zone[1], "region")
-        if role == VALUE:
+        if role == LABEL_VALUE:
             self.values.add(text)
         earlier_role = self.texts.get(text)
         if earlier_role is None or self._rank(role) < self._rank(earlier_role):
@@ -258,7 +262,7 @@ def _preserve_invalidity(value: str, pseudonym: str) -> str:
         return pseudonym
     if len(value.encode()) > _MAX_VALUE_LENGTH:
         pseudonym = pseudonym.ljust(_MAX_VALUE_LENGTH + 1, "x")
-    return pseudonym if has_value_shape(value) else f"!{pseudonym}"
+    return pseudonym if has_label_value_syntax(value) else f"!{pseudonym}"
 
 
 def split_image(image: str) -> tuple[str, str, str]:
@@ -278,7 +282,7 @@ def _image_pseudonyms(images: Iterable[str], taken: set[str]) -> dict[str, str]:
     The repository, the tag and the digest are replaced separately, so that equal parts stay equal.
     """
     names = sorted(images)  # a short name comes before the full one that it stands for
-    full_by_short_name = {short_name(image): image for image in names}
+    full_by_short_name = {shorten_image_digest(image): image for image in names}
     parts = {image: split_image(full_by_short_name.get(image, image)) for image in names}
     repositories = {repository for repository, _, _ in parts.values()}
     tags = {tag.removeprefix(":") for _, tag, _ in parts.values()} - {"", "latest"}

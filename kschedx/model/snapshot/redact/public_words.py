@@ -11,10 +11,10 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.model.api.cluster_autoscaler import STATUS_MAP
-from kschedx.model.api.feature_gates import HISTORIES
+from kschedx.model.api.cluster_autoscaler import STATUS_CONFIG_MAP
+from kschedx.model.api.feature_gates import GATE_HISTORIES
 from kschedx.model.api.karpenter import READY_CONDITIONS, REGISTRATION_FAILED, REGISTRATION_HEALTHY
-from kschedx.model.api.optional import KUEUE_GROUP, KUEUE_MAP, VOLCANO_MAP
+from kschedx.model.api.optional import KUEUE_CONFIG_MAP, KUEUE_GROUP, VOLCANO_CONFIG_MAP
 from kschedx.model.api.quantity import is_quantity
 from kschedx.model.api.vertical_autoscaler import VPA_WEBHOOK
 from kschedx.model.api.workloads import kruise, leaderworkerset
@@ -30,7 +30,7 @@ from kschedx.model.ecosystem.karpenter import (
     REGISTERED,
     well_known_labels,
 )
-from kschedx.model.ecosystem.node_groups import CREATOR_LABEL, OWN_LABEL
+from kschedx.model.ecosystem.node_groups import CREATOR_LABEL, NODE_GROUP_LABEL
 from kschedx.model.ecosystem.node_kinds import (
     KIND_LABELS,
     MACHINE_LABELS,
@@ -45,11 +45,11 @@ from kschedx.model.ecosystem.node_selectors import (
 from kschedx.model.ecosystem.operator_budgets import BUDGET_LABELS, COMPONENT_NAMES
 from kschedx.model.ecosystem.operator_pods import (
     COMPARED_PODS,
-    DATA_ON_NODE,
+    DATA_ON_NODE_LABELS,
     OPERATOR_LABELS,
     POD_RULES,
 )
-from kschedx.model.ecosystem.operator_roles import ECK_ROLES, NODE_ROLES, ROLES, STRIMZI_ROLES
+from kschedx.model.ecosystem.operator_roles import ECK_ROLES, KNOWN_ROLES, NODE_ROLES, STRIMZI_ROLES
 from kschedx.model.ecosystem.operators import OWNER_KINDS, PAUSE_MARKS
 from kschedx.model.ecosystem.pod_replacement import GUARD_WORDS, RESTART_GROUPS, ROLE_LABELS
 from kschedx.model.ecosystem.replica_scalers import SCALERS_BY_LABEL
@@ -57,7 +57,7 @@ from kschedx.model.ecosystem.schedulers import (
     GANG_KEYS,
     QUEUE_KEYS,
     SCHEDULERS,
-    UNLISTED,
+    UNKNOWN_SCHEDULER,
     Independent,
 )
 from kschedx.model.ecosystem.service_pods import SERVICE_LABELS
@@ -70,7 +70,7 @@ _PRODUCT_MARKS: Final = (
     *MADE_BY_PROVIDER,
     *ROLE_LABELS,
     FARGATE_OPT_OUT,
-    *(rule.witness for rule in TOPS_BY_LABEL if rule.witness),
+    *(rule.required_label for rule in TOPS_BY_LABEL if rule.required_label),
 )
 """Labels and taints, as (key, value), by which kschedx recognizes a public product."""
 
@@ -83,7 +83,7 @@ def _operator_role_labels() -> Iterator[tuple[str, str]]:
     """
     for kind, rules in POD_RULES.items():
         for part in OWNER_KINDS[kind].parts:
-            part_rules = rules.of_part.get(part, rules)
+            part_rules = rules.rules_by_part.get(part, rules)
             key = part_rules.part_label
             # A part with "[" is an item of a list, whose name the user chooses.
             if key and "[" not in part and part != part_rules.shared_part:
@@ -96,7 +96,7 @@ LABELS: Final = frozenset(
         *(group.leader for group in RESTART_GROUPS if group.leader),
         *_operator_role_labels(),
         *(label.partition("=")[::2] for labels in COMPARED_PODS.values() for label in labels),
-        *DATA_ON_NODE,
+        *DATA_ON_NODE_LABELS,
         *PARTNER_REMEDIES,
         *SWITCH_MARKS,
     }
@@ -121,9 +121,9 @@ NAMES: Final = frozenset(
         "system-cluster-critical",
         "system-node-critical",
         "volcano",
-        VOLCANO_MAP,
-        STATUS_MAP,
-        KUEUE_MAP,
+        VOLCANO_CONFIG_MAP,
+        STATUS_CONFIG_MAP,
+        KUEUE_CONFIG_MAP,
         *INJECTOR_OF,
         VPA_WEBHOOK,
     }
@@ -194,7 +194,7 @@ KEYS: Final = frozenset(
         INITIALIZED,
         REGISTERED,
         CREATOR_LABEL,
-        OWN_LABEL,
+        NODE_GROUP_LABEL,
         "apps.kruise.io/specified-delete",
         kruise.REPLACES_EARLY_LABEL,
         kruise.STATE_LABEL,
@@ -299,7 +299,7 @@ RESOURCES: Final = frozenset(
         "services.loadbalancers",
         "services.nodeports",
         "storage",
-        *UNLISTED.ignored_resources,
+        *UNKNOWN_SCHEDULER.ignored_resources,
         *(
             f"{kind.plural}.{group}" if group else kind.plural
             for kind in kinds.ALL
@@ -389,15 +389,15 @@ _KUEUE_WORDS: Final = """
     statefulset TopologyNotFound
 """
 WORDS: Final = (
-    HISTORIES.keys()
+    GATE_HISTORIES.keys()
     | _WORDS.split()
     | set(_KUEUE_WORDS.split())
     | set(MARK_WORDS)
     | {value for _, value in _PRODUCT_MARKS}
     | COMPONENT_NAMES
     | GUARD_WORDS
-    | kruise.HOOKS.keys()
-    | {NODE_ROLES, *ROLES, *(value for _, value in PAUSE_MARKS)}
+    | kruise.HOOK_BY_STATE.keys()
+    | {NODE_ROLES, *KNOWN_ROLES, *(value for _, value in PAUSE_MARKS)}
     | EVENT_WORDS
     | set(SWITCH_VALUES)
     | {"amd64", "arm64", "linux", "windows"}

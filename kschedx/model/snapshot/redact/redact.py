@@ -27,10 +27,10 @@ from kschedx.model.api.label_syntax import label_key_error
 from kschedx.model.api.lease import Lease
 from kschedx.model.api.meta import Object, StringMap
 from kschedx.model.api.node import Node
-from kschedx.model.api.optional import IMPLICIT_PREFIX
+from kschedx.model.api.optional import DEVICE_CLASS_RESOURCE_PREFIX
 from kschedx.model.api.other_object import OtherObject
 from kschedx.model.api.pod import Pod, PodSpec
-from kschedx.model.api.policy import OF_STORAGE_CLASS
+from kschedx.model.api.policy import STORAGE_CLASS_QUOTA_INFIX
 from kschedx.model.api.quantity import HUGEPAGES, is_quantity
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.vertical_autoscaler import VpaUpdates
@@ -49,7 +49,12 @@ from kschedx.model.snapshot.files.save import trim_snapshot
 from kschedx.model.snapshot.group_members import group_creator, group_members, with_group_label
 from kschedx.model.snapshot.kueue_settings import KUEUE_FILE, encode_settings, parse_settings
 from kschedx.model.snapshot.redact import public_words, selectors
-from kschedx.model.snapshot.redact.pseudonyms import VALUE, Collector, Names, Pseudonyms
+from kschedx.model.snapshot.redact.pseudonyms import (
+    LABEL_VALUE,
+    Collector,
+    Pseudonyms,
+    StringVisitor,
+)
 from kschedx.model.snapshot.snapshot import (
     LIST_ANNOTATIONS,
     Snapshot,
@@ -68,8 +73,8 @@ _INVALID_MARKER: Final = "!/"
 _KUBERNETES_DOMAIN: Final = ".k8s.io"
 _OTHER_DOMAIN: Final = ".example"
 _SEPARATORS: Final = (
-    OF_STORAGE_CLASS,
-    IMPLICIT_PREFIX,
+    STORAGE_CLASS_QUOTA_INFIX,
+    DEVICE_CLASS_RESOURCE_PREFIX,
     *_RESOURCE_PREFIXES,
     _INVALID_MARKER,
     "__",
@@ -80,7 +85,7 @@ _ANY_SEPARATOR: Final = lazy_compile("|".join(map(re.escape, _SEPARATORS)) + "|-
 """Pattern that splits a redacted string into its pseudonyms, for example at "/" or ","."""
 
 
-def _redact_resource(names: Names, text: str) -> str:
+def _redact_resource(names: StringVisitor, text: str) -> str:
     """Redact a resource name, keeping well-known parts such as the prefix "hugepages-".
 
     These parts determine whether the scheduler counts the resource.
@@ -88,15 +93,17 @@ def _redact_resource(names: Names, text: str) -> str:
     if text in public_words.RESOURCES or names.keeps(text):
         return text
     # A quota for one class: "gold.storageclass.storage.k8s.io/requests.storage".
-    storage_class, separator, resource = text.partition(OF_STORAGE_CLASS)
+    storage_class, separator, resource = text.partition(STORAGE_CLASS_QUOTA_INFIX)
     if separator:
         return (
             names.text(storage_class, "storageclass")
             + separator
             + _redact_resource(names, resource)
         )
-    if text.startswith(IMPLICIT_PREFIX):
-        return IMPLICIT_PREFIX + names.text(text.removeprefix(IMPLICIT_PREFIX), "deviceclass")
+    if text.startswith(DEVICE_CLASS_RESOURCE_PREFIX):
+        return DEVICE_CLASS_RESOURCE_PREFIX + names.text(
+            text.removeprefix(DEVICE_CLASS_RESOURCE_PREFIX), "deviceclass"
+        )
     for prefix in _RESOURCE_PREFIXES:
         if text.startswith(prefix):
             rest = text.removeprefix(prefix)
@@ -108,23 +115,23 @@ def _redact_resource(names: Names, text: str) -> str:
     return new_domain + invalid_marker + names.text(text, "resource")
 
 
-def _redact_generated_name(names: Names, text: str) -> str:
+def _redact_generated_name(names: StringVisitor, text: str) -> str:
     """Redact a generateName, keeping its trailing dash. The rest is usually the owner's name."""
     dash = "-" if text.endswith("-") else ""
     return names.text(text.removesuffix("-"), "name") + dash
 
 
-def _redact_label_value(names: Names, text: str) -> str:
+def _redact_label_value(names: StringVisitor, text: str) -> str:
     """Redact a label value. Zones that are joined with "__" are redacted one by one."""
-    return "__".join(names.text(part, VALUE) for part in text.split("__"))
+    return "__".join(names.text(part, LABEL_VALUE) for part in text.split("__"))
 
 
-def _redact_label(names: Names, key: str, value: str) -> tuple[str, str]:
+def _redact_label(names: StringVisitor, key: str, value: str) -> tuple[str, str]:
     is_public = public_words.is_public_label(key, value)
     return names.key(key), value if is_public else _redact_label_value(names, value)
 
 
-def _redact_group(names: Names, text: str) -> str:
+def _redact_group(names: StringVisitor, text: str) -> str:
     """Redact an API group, which may be followed by a version.
 
     A group that is a domain name, such as "example.com", gets a domain name as its pseudonym. This
@@ -140,44 +147,44 @@ def _redact_group(names: Names, text: str) -> str:
     return pseudonym + slash + (version if is_version else "")
 
 
-def _redact_time(names: Names, text: str | None) -> str:
+def _redact_time(names: StringVisitor, text: str | None) -> str:
     """Keep a timestamp, and drop any other text."""
     return text if text and public_words.TIME.fullmatch(text) else ""
 
 
-def _redact_version(names: Names, text: str) -> str:
+def _redact_version(names: StringVisitor, text: str) -> str:
     """Keep the number of a version, and drop a suffix such as "-eks-1234"."""
     match = public_words.VERSION.match(text)
     return match.group() if match else ""
 
 
-def _redact_number(names: Names, number: str | int) -> str | int:
+def _redact_number(names: StringVisitor, number: str | int) -> str | int:
     if isinstance(number, int) or public_words.NUMBER.fullmatch(number):
         return number
     return names.text(number, "word")
 
 
-def _redact_cel_literal(names: Names, text: str) -> str:
+def _redact_cel_literal(names: StringVisitor, text: str) -> str:
     """Redact a string literal in a CEL expression. Quantities and versions are kept."""
     if (is_quantity(text) and not text.isdecimal()) or public_words.VERSION.fullmatch(text):
         return text
     return names.text(text, TextCategory.STRING.value)
 
 
-def _redact_attribute(names: Names, text: str) -> str:
+def _redact_attribute(names: StringVisitor, text: str) -> str:
     """Redact a device attribute's name. Its domain, often a driver name, is redacted separately."""
     domain, slash, name = text.rpartition("/")
     return names.text(domain, "domain") + slash + names.word(name)
 
 
-def _redact_selector(names: Names, text: str) -> str:
+def _redact_selector(names: StringVisitor, text: str) -> str:
     """Redact a list of labels such as "a=b,c=d", so that it still matches the redacted nodes."""
     labels = (label.partition("=") for label in text.split(",") if label.strip())
     redacted = (_redact_label(names, key.strip(), value.strip()) for key, _, value in labels)
     return ",".join(f"{key}={value}" for key, value in redacted)
 
 
-def _redact_annotations(names: Names, annotations: Mapping[str, str]) -> dict[str, Any]:
+def _redact_annotations(names: StringVisitor, annotations: Mapping[str, str]) -> dict[str, Any]:
     """Redact the annotations that kschedx reads, each by its own category, and drop the others."""
     redacted: dict[str, Any] = {}
     for key, value in annotations.items():
@@ -190,13 +197,13 @@ def _redact_annotations(names: Names, annotations: Mapping[str, str]) -> dict[st
     return redacted
 
 
-def _redact_vpa_updates(names: Names, text: str) -> str:
+def _redact_vpa_updates(names: StringVisitor, text: str) -> str:
     """Redact the name of the VerticalPodAutoscaler in the annotation that it puts on a pod."""
     updates = VpaUpdates.parse(text)
     return updates._replace(autoscaler=names.text(updates.autoscaler, "name")).text
 
 
-_REDACTORS: Final[Mapping[TextCategory, Callable[[Names, Any], Any]]] = {
+_REDACTORS: Final[Mapping[TextCategory, Callable[[StringVisitor, Any], Any]]] = {
     TextCategory.ANNOTATIONS: _redact_annotations,
     TextCategory.ATTRIBUTE: _redact_attribute,
     TextCategory.CAPACITIES: lambda names, quantities: {
@@ -207,7 +214,7 @@ _REDACTORS: Final[Mapping[TextCategory, Callable[[Names, Any], Any]]] = {
         | _redact_kueue_settings(data, _rewriter(names))
     ),
     TextCategory.COUNTS: lambda names, counts: {
-        names.text(name, VALUE): count for name, count in counts.items()
+        names.text(name, LABEL_VALUE): count for name, count in counts.items()
     },
     TextCategory.DISK: lambda names, text: "/".join(
         names.text(part, "disk") for part in text.split("/")
@@ -272,7 +279,7 @@ _REDACTORS: Final[Mapping[TextCategory, Callable[[Names, Any], Any]]] = {
 """The redaction function for each category of string. Other categories are treated as names."""
 
 
-def _redact_value(names: Names, category: TextCategory, value: Any) -> Any:
+def _redact_value(names: StringVisitor, category: TextCategory, value: Any) -> Any:
     redact = _REDACTORS.get(category)
     return names.text(value, category.value) if redact is None else redact(names, value)
 
@@ -293,7 +300,7 @@ class _Redactor(Rewriter):
         return replace(redacted, values=new_values)
 
 
-def _rewriter(names: Names) -> Rewriter:
+def _rewriter(names: StringVisitor) -> Rewriter:
     """Return a rewriter that passes every string of an object through `names`."""
     categories = (
         category for category in TextCategory if category is not TextCategory.POD_CONDITION
@@ -332,7 +339,9 @@ class Redaction:
         objects: dict[type[Object], dict[str, Object]] = {}
         for kind, items in plain.objects.items():
             redacted = {key: redact(item) for key, item in items.items()}
-            if kind in kinds.APPLIED:  # record which tool, such as Helm, deploys each workload
+            if (
+                kind in kinds.APPLIED_WORKLOADS
+            ):  # record which tool, such as Helm, deploys each workload
                 for key, workload in redacted.items():
                     redacted[key] = with_deploy_tool(workload, snapshot.all(kind)[key], snapshot)
             objects[kind] = {key_of(item): item for item in redacted.values()}
@@ -404,7 +413,7 @@ class Redaction:
 def _collect_strings(snapshot: Snapshot, kept: Collection[str]) -> Collector:
     """Collect every string that needs a pseudonym, with what it stands for, such as "node"."""
     roles = {kind.type: _role_of_kind(kind) for kind in kinds.ALL}
-    collected = Collector((*roles.values(), "container", "name", "region", VALUE), kept)
+    collected = Collector((*roles.values(), "container", "name", "region", LABEL_VALUE), kept)
     collect = _rewriter(collected)
     for kind, role in roles.items():
         for item in snapshot.all(kind).values():
@@ -442,7 +451,7 @@ def _non_public_pieces(text: str, safe: Collection[bytes]) -> Iterator[str]:
             yield updates.autoscaler
         return
     if "device." in text:  # a CEL selector
-        yield from filterfalse(public_words.is_public, selectors.names_and_texts(text))
+        yield from filterfalse(public_words.is_public, selectors.identifiers_and_literals(text))
         return
     for item in filterfalse(public_words.is_public, re.split("[,=]", text)):
         # The pseudonym of a label's key may itself contain a separator.

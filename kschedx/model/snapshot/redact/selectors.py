@@ -24,7 +24,7 @@ from kschedx.model.api.devices import (
     ResourceClaimTemplate,
     ResourceSlice,
 )
-from kschedx.model.api.release import DEFAULT, NEWEST, parse_release
+from kschedx.model.api.release import DEFAULT_MINOR, NEWEST_MINOR, parse_release
 from kschedx.model.cel.errors import CelError
 from kschedx.model.cel.selector import CelSelector, compile_selector, to_selector_device
 from kschedx.model.snapshot.allow_list import Rewriter
@@ -34,7 +34,7 @@ from kschedx.model.snapshot.texts import TextCategory
 
 INVALID: Final = "invalid"
 """Replacement for a CEL expression that does not compile."""
-ANSWERS: Final = "selector.kschedx.io"
+RESULT_DOMAIN: Final = "selector.kschedx.io"
 """Domain of the device attributes that hold the precomputed results of selectors."""
 _TOKEN: Final = lazy_compile(
     r"""(?P<text>'[^'\\\n]*'|"[^"\\\n]*")|(?P<name>[A-Za-z_][A-Za-z_0-9]*)(?![A-Za-z_0-9'"])"""
@@ -63,7 +63,7 @@ def redact_expression(
     return _TOKEN.sub(redact_token, expression)
 
 
-def names_and_texts(expression: str) -> Iterator[str]:
+def identifiers_and_literals(expression: str) -> Iterator[str]:
     """Yield the identifiers and string literals of a CEL expression."""
     for token in _TOKEN.finditer(expression):
         if token["text"]:
@@ -79,7 +79,7 @@ def precompute_selectors(snapshot: Snapshot) -> Snapshot:
     device, and the result is stored in a new device attribute. The replacement selector reads that
     attribute.
     """
-    minor = parse_release(snapshot.version or f"1.{DEFAULT}").minor
+    minor = parse_release(snapshot.version or f"1.{DEFAULT_MINOR}").minor
     selector_by_attribute: dict[str, CelSelector] = {}
 
     @cache
@@ -88,14 +88,14 @@ def precompute_selectors(snapshot: Snapshot) -> Snapshot:
         # A selector that is kept behaves as before in every release. One that is replaced must be
         # evaluated as the cluster's own release would.
         try:
-            selector = compile_selector(expression, NEWEST if is_kept else minor)
+            selector = compile_selector(expression, NEWEST_MINOR if is_kept else minor)
         except CelError:
             return INVALID
         if is_kept:
             return expression
         attribute = f"s{len(selector_by_attribute) + 1}"
-        selector_by_attribute[f"{ANSWERS}/{attribute}"] = selector
-        return f"device.attributes['{ANSWERS}'].{attribute}"
+        selector_by_attribute[f"{RESULT_DOMAIN}/{attribute}"] = selector
+        return f"device.attributes['{RESULT_DOMAIN}'].{attribute}"
 
     rewrite = Rewriter({TextCategory.EXPRESSION: replace_selector})
     changed = snapshot.with_objects(

@@ -13,7 +13,7 @@ from kschedx.advice.fix import Fix, Fixes
 from kschedx.diagnosis.rows.effects import HEADINGS, EffectTable
 from kschedx.diagnosis.rows.row import Label, Row, Usage
 from kschedx.output.render.html.markup import Markup, concatenate, tag
-from kschedx.output.reports.cards.card import Card, CardEntry, Moment, NextQuestion, WhatToDo
+from kschedx.output.reports.cards.card import Card, CardEntry, NextQuestion, TimelineEvent, WhatToDo
 
 _DETAIL_CLASS: Final = "detail"
 """The CSS class of elements that are shown only if "Show details" is ticked."""
@@ -150,17 +150,17 @@ def _entry(entry: CardEntry) -> Markup:
     return tag("li", tag("b", entry.key), body, class_=_classes(is_detail=entry.is_detail))
 
 
-def _timeline(timeline: Sequence[Moment]) -> Markup:
+def _timeline(timeline: Sequence[TimelineEvent]) -> Markup:
     moments = [tag("li", tag("span", moment.time), tag("span", moment.text)) for moment in timeline]
     return tag("ol", *moments, class_="moments") if moments else Markup()
 
 
 def render_what_to_do(to_do: WhatToDo, *, level: int) -> Markup:
     """Render the numbered fixes below a heading of this `level`, and what not to do."""
-    short_count = len(list(to_do.shown(details=False)))
+    short_count = len(list(to_do.shown_fixes(details=False)))
     items = [
         _fix(number, fix, is_first=index == 0, is_detail=index >= short_count)
-        for index, (number, fix) in enumerate(to_do.shown(details=True))
+        for index, (number, fix) in enumerate(to_do.shown_fixes(details=True))
     ]
     if items:
         body = _with_heading(to_do.heading, tag("ol", *items, class_="fixes"), level)
@@ -170,7 +170,7 @@ def render_what_to_do(to_do: WhatToDo, *, level: int) -> Markup:
         body = Markup()
     left_out = (
         tag("p", f"Not on the card: {sentence}", class_=f"quiet {_DETAIL_CLASS}")
-        for sentence in to_do.left_out()
+        for sentence in to_do.omitted_fix_sentences()
     )
     return concatenate((body, *_warnings(to_do.fixes), *left_out))
 

@@ -26,10 +26,12 @@ def render_check(report: CheckReport, source: str) -> str:
     if report.cut_short:  # a search has stopped at its work limit
         basis.append(as_sentence(report.limit_note))
     omitted = len(report.problems) - _MAX_ROWS
-    notes = [("Left out", line) for line in report.left_out]
+    notes = [("Left out", line) for line in report.omission_notes]
     notes += [("Note", note) for note in report.notes]
     return page(
-        Card(verdict=report.message, tone=Tone(tones.of_check(report)), basis=tuple(basis)),
+        Card(
+            verdict=report.message, tone=Tone(tones.check_headline_tone(report)), basis=tuple(basis)
+        ),
         *map(_problem_section, report.problems[:_MAX_ROWS]),
         tag("p", f"and {omitted} more, all in -o json", class_="quiet") if omitted > 0 else "",
         section("Notes", paragraphs(notes)),
@@ -38,7 +40,7 @@ def render_check(report: CheckReport, source: str) -> str:
 
 
 def _problem_section(problem: Problem) -> Markup:
-    severity = tag("b", problem.severity.value, class_=tones.SEVERITIES[problem.severity])
+    severity = tag("b", problem.severity.value, class_=tones.BY_SEVERITY[problem.severity])
     place = tag("p", severity, " ", tag("code", problem.rule), f" {problem.position}")
     excerpt = concatenate((place, _manifest_line(problem.field), _object_table(problem)))
     return tag("section", render_card(problem_card(problem), level=2, excerpt=excerpt))

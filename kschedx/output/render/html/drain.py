@@ -8,7 +8,7 @@ from typing import Final
 
 from kschedx.changes.scenarios.drain.report import DrainRun
 from kschedx.model.cluster.clock import format_duration
-from kschedx.output.render.html.lanes import LanePeriod, PeriodCollector, event_table, lanes
+from kschedx.output.render.html.lanes import LanePeriod, PeriodCollector, draw_lanes, event_table
 from kschedx.output.render.html.markup import Markup
 from kschedx.output.render.html.page import bullets, page, paragraphs, section, table
 from kschedx.output.reports.cards.drain import drain_card
@@ -33,7 +33,9 @@ def render_drain(report: DrainReport, source: str) -> str:
     """
     run = report.worst
     assumed = [("Assumed", text) for text in report.assumptions]
-    losses = [f"{loss.workload}: {loss.reason}" for loss in run.losing if loss.reason]
+    losses = [
+        f"{loss.workload}: {loss.reason}" for loss in run.workloads_losing_pods if loss.reason
+    ]
     lines = filter(
         None, (run.reason, *run.not_checked, *run.held_by[:_MAX_ROWS], *losses[:_MAX_ROWS])
     )
@@ -60,9 +62,9 @@ def _draw_timeline(run: DrainRun) -> Markup:
         stop_times = event.until or (None,) * len(event.pods)
         for pod, node, stop_time in zip(event.pods, event.places, stop_times, strict=False):
             period = LanePeriod(node, (pod,), state, event.at_seconds, stop_time, event.message)
-            collector.enter(pod, period)
+            collector.begin_period(pod, period)
     blocked_pods = [blocked.pod for blocked in run.blocked]
-    return lanes(collector.periods(blocked_pods), format_duration)
+    return draw_lanes(collector.periods(blocked_pods), format_duration)
 
 
 def _budget_table(run: DrainRun) -> Markup:

@@ -2,7 +2,7 @@
 
 Each node is a horizontal strip, called a lane. Each bar in a lane is a period that a pod spends in
 one state, such as "starting" from 30s to 40s. A caller feeds the simulation's events into a
-`PeriodCollector`, and passes the resulting periods to `lanes`.
+`PeriodCollector`, and passes the resulting periods to `draw_lanes`.
 """
 
 from collections.abc import Callable, Collection, Iterable, Sequence
@@ -16,7 +16,7 @@ from kschedx.changes.scenarios.drain.report import DrainEvent
 from kschedx.changes.scenarios.rollout.report import TimelineEntry
 from kschedx.model.cluster.clock import Seconds
 from kschedx.output.render.html.markup import Markup, concatenate, swatch, tag
-from kschedx.output.render.html.page import render_remainder, table
+from kschedx.output.render.html.page import render_omitted_count, table
 
 _MAX_EVENTS: Final = 400
 _MAX_LANES: Final = 24
@@ -51,13 +51,13 @@ class PeriodCollector:
     """Turns pod events, given in the order of time, into periods for the timeline."""
 
     def __init__(self, begin: Seconds) -> None:
-        self.begin = begin
+        self.start_time = begin
         """The time at which the timeline starts."""
         self._ended: list[LanePeriod] = []
         self._open_by_pod: dict[str, LanePeriod] = {}
         """The current period of each pod, if its end is not known yet."""
 
-    def enter(self, pod: str, period: LanePeriod) -> None:
+    def begin_period(self, pod: str, period: LanePeriod) -> None:
         """Record that a pod begins a period, which ends or extends its previous one."""
         previous = self._open_by_pod.pop(pod, None)
         if previous is not None and previous.state == period.state:
@@ -70,13 +70,13 @@ class PeriodCollector:
         else:
             self._ended.append(period)
 
-    def was_running(self, pod: str, node: str, until: Seconds) -> None:
+    def record_running_until(self, pod: str, node: str, until: Seconds) -> None:
         """Record that a pod has run on `node` from the start of the timeline up to `until`.
 
         Nothing is recorded if the pod already has a current period.
         """
-        if pod not in self._open_by_pod and until > self.begin:
-            self.enter(pod, LanePeriod(node, (pod,), "running", self.begin))
+        if pod not in self._open_by_pod and until > self.start_time:
+            self.begin_period(pod, LanePeriod(node, (pod,), "running", self.start_time))
 
     def periods(self, stuck: Collection[str]) -> list[LanePeriod]:
         """Return all periods. The last period of each pod in `stuck` is marked as stuck."""
@@ -84,7 +84,7 @@ class PeriodCollector:
         return [*self._ended, *last]
 
 
-def lanes(
+def draw_lanes(
     periods: Sequence[LanePeriod], format_time: Callable[[Seconds], str], *, legend: bool = True
 ) -> Markup:
     """Draw a timeline of the pods on each node; nothing if there are no periods.
@@ -108,7 +108,7 @@ def lanes(
         tag("figcaption", "Pods on their nodes. Time is not to scale.", class_="quiet"),
         _draw_legend() if legend else "",
         tag("div", _draw_axis(moments, scale, format_time), *drawn, class_="lanes"),
-        render_remainder(len(lane_names) - len(drawn), "node"),
+        render_omitted_count(len(lane_names) - len(drawn), "node"),
     )
 
 

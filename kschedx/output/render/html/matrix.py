@@ -16,7 +16,7 @@ from kschedx.base.words import format_count
 from kschedx.diagnosis.explain.rejections.also_blocked import AlsoBlocked
 from kschedx.diagnosis.explain.rejections.blockers import Blocker, NodeResult
 from kschedx.output.render.html.markup import Markup, concatenate, tag
-from kschedx.output.render.html.page import names, render_remainder, scrollable
+from kschedx.output.render.html.page import name_list, render_omitted_count, scrollable
 from kschedx.output.reports.explanation import Explanation
 
 _MAX_CAUSES: Final = 8
@@ -39,7 +39,7 @@ class _Row(Record):
     """One item for each cause: its detail, "" without one, or None if it does not block the row."""
 
 
-def matrix(result: Explanation | AlsoBlocked, *, max_names: int) -> Markup:
+def render_node_matrix(result: Explanation | AlsoBlocked, *, max_names: int) -> Markup:
     """Render the table; nothing if no node rejects the pod.
 
     A row lists at most `max_names` node names.
@@ -59,8 +59,8 @@ def matrix(result: Explanation | AlsoBlocked, *, max_names: int) -> Markup:
         (
             _search_field() if needs_search else "",
             scrollable(caption, tag("table", tag("thead", head), body, class_="matrix sorts")),
-            render_remainder(omitted_nodes, "node"),
-            render_remainder(omitted_causes, "cause"),
+            render_omitted_count(omitted_nodes, "node"),
+            render_omitted_count(omitted_causes, "cause"),
         )
     )
 
@@ -86,7 +86,7 @@ def _render_row(
         # `winners` are the nodes that the scheduler may choose. There are several if they tie.
         is_chosen = isinstance(result, Explanation) and set(row.nodes) <= set(result.winners)
         verdict = tag("small", "fits, would be chosen" if is_chosen else "fits", class_="right")
-    node_names = names(row.nodes, f"{row.nodes[0]} and {len(row.nodes) - 1} more", max_names)
+    node_names = name_list(row.nodes, f"{row.nodes[0]} and {len(row.nodes) - 1} more", max_names)
     cells = (
         tag("td") if cell is None else _blocked_cell(blocker, cell)
         for blocker, cell in zip(causes, row.cells, strict=True)

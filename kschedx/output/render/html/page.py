@@ -53,7 +53,7 @@ def section(heading: str, *content: str, level: int = 2) -> Markup:
     return tag("section", tag(f"h{level}", heading), body) if body else Markup()
 
 
-def render_remainder(count: int, noun: str) -> str:
+def render_omitted_count(count: int, noun: str) -> str:
     """Render a note such as "and 2 more nodes", or nothing if none are left out."""
     return tag("p", f"and {format_count(count, f'more {noun}')}", class_="quiet") if count else ""
 
@@ -127,7 +127,7 @@ def scrollable(name: str, content: str) -> Markup:
     return tag("div", content, class_="wide", role="group", aria_label=name, tabindex="0")
 
 
-def names(nodes: Sequence[str], summary: str, max_names: int) -> Markup:
+def name_list(nodes: Sequence[str], summary: str, max_names: int) -> Markup:
     """Render the names of nodes or pods.
 
     A long list is collapsed under the text `summary`, and is cut after `max_names` names.

@@ -15,7 +15,7 @@ def render_group(report: PodGroupReport, source: str) -> str:
     """Render the card, the pods and the queue of a PodGroup."""
     return page(
         group_card(report),
-        section("Members", table("Members", ["pod", "why"], report.group.members())),
+        section("Members", table("Members", ["pod", "why"], report.group.members_by_reason())),
         section("Details", paragraphs(report.group.paragraphs())),
         _queue_section(report.queue) if report.queue is not None else "",
         section("Notes", paragraphs(("Note", note) for note in report.notes)),

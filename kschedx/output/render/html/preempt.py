@@ -9,10 +9,10 @@ from typing import Final
 
 from kschedx.base.words import format_count, join_names
 from kschedx.output.render.html.markup import Markup, tag
-from kschedx.output.render.html.page import page, paragraphs, render_remainder, section, table
+from kschedx.output.render.html.page import page, paragraphs, render_omitted_count, section, table
 from kschedx.output.reports.candidates import RankedCandidate
 from kschedx.output.reports.cards.preempt import preempt_card
-from kschedx.output.reports.preempt import COMPARISON, CRITERIA, PreemptReport
+from kschedx.output.reports.preempt import COMPARISON_HEADING, CRITERIA_HEADERS, PreemptReport
 
 _MAX_CANDIDATES: Final = 200
 _MAX_VICTIMS: Final = 50
@@ -32,29 +32,33 @@ def render_preempt(report: PreemptReport, source: str) -> str:
         )
         for candidate in candidates
     ]
-    # `CRITERIA` are the figures by which the scheduler chooses among several candidates.
-    ranking_rows = [(_node_cell(candidate), *report.figures(candidate)) for candidate in candidates]
+    # `CRITERIA_HEADERS` are the figures by which the scheduler chooses among several candidates.
+    ranking_rows = [
+        (_node_cell(candidate), *report.criteria_values(candidate)) for candidate in candidates
+    ]
     ranking = Markup()
     if len(candidates) > 1:
-        ranking_table = table(COMPARISON, ["node", *CRITERIA], ranking_rows, numbers=CRITERIA)
-        ranking = section(COMPARISON, ranking_table)
+        ranking_table = table(
+            COMPARISON_HEADING, ["node", *CRITERIA_HEADERS], ranking_rows, numbers=CRITERIA_HEADERS
+        )
+        ranking = section(COMPARISON_HEADING, ranking_table)
     return page(
         preempt_card(report),
         section(
             "Candidates",
             table("Candidates", ["node", "evicts", "spared"], victim_rows),
-            render_remainder(len(report.candidates) - len(candidates), "candidate"),
+            render_omitted_count(len(report.candidates) - len(candidates), "candidate"),
         ),
         # This section is for a job that waits for Kueue, which evicts whole workloads.
         section(
             "Evicted",
             table("Evicted", ["priority", "workload", "ClusterQueue"], report.evicted_workloads),
         ),
-        section("What follows", paragraphs(report.consequences())),
+        section("What follows", paragraphs(report.consequence_paragraphs())),
         ranking,
-        section("Dry run", paragraphs(report.dry_run())),
+        section("Dry run", paragraphs(report.dry_run_paragraphs())),
         source=source,
-        title=report.premise,
+        title=report.already_scheduled_note,
     )
 
 

@@ -12,7 +12,7 @@ from kschedx.base.words import format_count
 from kschedx.changes.scenarios.rollout.report import PolicyOutcome, RolloutOutcome, RolloutRun
 from kschedx.model.cluster.clock import format_time
 from kschedx.output.render import tones
-from kschedx.output.render.html.lanes import LanePeriod, PeriodCollector, event_table, lanes
+from kschedx.output.render.html.lanes import LanePeriod, PeriodCollector, draw_lanes, event_table
 from kschedx.output.render.html.markup import Markup, tag
 from kschedx.output.render.html.page import bullets, page, paragraphs, section, table
 from kschedx.output.reports.cards.upgrade import rollout_card, rollout_list_card
@@ -27,7 +27,9 @@ def render_rollout(report: RolloutReport, source: str) -> str:
         _timeline_section(f"What happens with fix {number}", fixed_run)
         for number, fixed_run in enumerate(report.with_fixes, start=1)
     )
-    ending = dict.fromkeys(filter(None, (worst_run.reason, *worst_run.not_checked, *report.ending)))
+    ending = dict.fromkeys(
+        filter(None, (worst_run.reason, *worst_run.not_checked, *report.ending_sentences))
+    )
     assumed = [("Assumed", text) for text in report.assumptions]
     return page(
         rollout_card(report),
@@ -37,7 +39,7 @@ def render_rollout(report: RolloutReport, source: str) -> str:
             bullets(ending),
             event_table(worst_run.timeline, format_time),
         ),
-        _timeline_section(report.alternative, report.best) if report.best is not None else "",
+        _timeline_section(report.best_case_heading, report.best) if report.best is not None else "",
         *timelines_with_fixes,
         section("What would not help (each simulated)", bullets(failed_fixes)),
         _policy_section(report.policies),
@@ -66,7 +68,7 @@ def _draw_timeline(run: RolloutRun, *, legend: bool = True) -> Markup:
     for state, pods_and_nodes in (("running", run.remaining.items()), ("other", run.room_holders)):
         for pod, node in pods_and_nodes:
             if pod not in pods_with_events:
-                collector.enter(pod, LanePeriod(node, (pod,), state, collector.begin))
+                collector.begin_period(pod, LanePeriod(node, (pod,), state, collector.start_time))
 
     # The timeline does not say when the pods of other workloads become Ready. So a pod that is
     # bound, has no event on its readiness and is not stuck is drawn as another workload's.
@@ -75,16 +77,16 @@ def _draw_timeline(run: RolloutRun, *, legend: bool = True) -> Markup:
     )
     for entry in events:
         if entry.event == "deleted":
-            collector.was_running(entry.pod, entry.node, entry.at_seconds)
+            collector.record_running_until(entry.pod, entry.node, entry.at_seconds)
         state = _STATE_AFTER_EVENT[entry.event]
         if entry.event == "bound" and entry.pod not in rollout_pods:
             state = "other"
         period = LanePeriod(
             entry.node, (entry.pod,), state, entry.at_seconds, entry.until, entry.message
         )
-        collector.enter(entry.pod, period)
-    stuck = run.stuck if run.outcome.stops else ()
-    return lanes(collector.periods(stuck), format_time, legend=legend)
+        collector.begin_period(entry.pod, period)
+    stuck = run.stuck if run.outcome.may_not_finish else ()
+    return draw_lanes(collector.periods(stuck), format_time, legend=legend)
 
 
 _STATE_AFTER_EVENT: Final = {
@@ -113,7 +115,7 @@ def _policy_section(policies: Sequence[PolicyOutcome]) -> Markup:
 
 
 def _outcome_cell(outcome: RolloutOutcome) -> Markup:
-    return tag("span", outcome.value, class_=tones.ROLLOUTS[outcome])
+    return tag("span", outcome.value, class_=tones.BY_ROLLOUT_OUTCOME[outcome])
 
 
 def render_rollouts(report: RolloutList, source: str) -> str:

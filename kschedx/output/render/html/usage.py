@@ -11,9 +11,9 @@ from typing import Final, NamedTuple
 from kschedx.base.words import format_count, join_names
 from kschedx.diagnosis.explain.rejections.also_blocked import AlsoBlocked
 from kschedx.diagnosis.explain.resources.room import NodeRoom
-from kschedx.model.api.quantity import PODS, show
+from kschedx.model.api.quantity import PODS, show_amount
 from kschedx.output.render.html.markup import Markup, concatenate, swatch, tag
-from kschedx.output.render.html.page import names, render_remainder, section
+from kschedx.output.render.html.page import name_list, render_omitted_count, section
 from kschedx.output.reports.explanation import Explanation
 from kschedx.replay.engine.causes.room import InsufficientResource
 
@@ -58,7 +58,7 @@ def usage_section(result: Explanation | AlsoBlocked, *, level: int) -> Markup:
         _legend(rows[0].rooms[0]),  # all bars have the same segments
         tag("ul", *items[:_VISIBLE_ROWS], class_="rooms"),
         collapsed,
-        render_remainder(omitted_nodes, "node"),
+        render_omitted_count(omitted_nodes, "node"),
         level=level,
     )
 
@@ -106,7 +106,7 @@ def _legend(room: NodeRoom) -> Markup:
 
 def _render_row(row: _Row, nodes: Sequence[str], full_widths: dict[str, int]) -> Markup:
     """Render one row: the names of its nodes, a bar for each resource, and any other causes."""
-    node_names = names(nodes, f"{nodes[0]} and {len(nodes) - 1} more", len(nodes))
+    node_names = name_list(nodes, f"{nodes[0]} and {len(nodes) - 1} more", len(nodes))
     bars = (_bar(room, full_widths[room.resource]) for room in row.rooms)
     causes = Markup()
     if row.other_causes:
@@ -124,7 +124,7 @@ def _bar(room: NodeRoom, full_width: int) -> Markup:
     start = 0
     for colour, (name, amount) in zip(_SEGMENT_CLASSES, room.shares.items(), strict=True):
         if amount > 0:
-            tooltip = f"{name}: {show(room.resource, amount)} {room.resource}"
+            tooltip = f"{name}: {show_amount(room.resource, amount)} {room.resource}"
             segments.append(_segment(start, amount, full_width, colour, tooltip))
             start += amount
     need_class = "need lacks" if room.short_by else "need"
@@ -132,7 +132,9 @@ def _bar(room: NodeRoom, full_width: int) -> Markup:
     bar = tag("svg", *segments, need, width="100%", height=_BAR_HEIGHT, aria_hidden="true")
     # Screen readers skip the drawing, and get its numbers from a span that is not displayed.
     shares = ", ".join(
-        f"{show(room.resource, amount)} {name}" for name, amount in room.shares.items() if amount
+        f"{show_amount(room.resource, amount)} {name}"
+        for name, amount in room.shares.items()
+        if amount
     )
     text = tag("p", room.message, tag("span", f" ({shares})", class_="unseen"))
     return concatenate((bar, text))

@@ -19,6 +19,6 @@ def render_what_if(report: WhatIfReport, source: str) -> str:
     return page(
         what_if_card(report),
         section("Commands", bullets(command.message for command in commands)),
-        section("How this was found", paragraphs(report.basis)),
+        section("How this was found", paragraphs(report.assumption_paragraphs)),
         source=source,
     )

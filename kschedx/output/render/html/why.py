@@ -13,17 +13,17 @@ from kschedx.base.words import format_count, join_few_names
 from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
 from kschedx.diagnosis.explain.rejections.node_report import PodOnNode
 from kschedx.diagnosis.explain.reported.recorded import RecordedMessage
-from kschedx.model.api.quantity import show
+from kschedx.model.api.quantity import show_amount
 from kschedx.output.render import why_tones
 from kschedx.output.render.html.card import render_card, render_what_to_do
 from kschedx.output.render.html.markup import Markup, concatenate, tag
-from kschedx.output.render.html.matrix import matrix
+from kschedx.output.render.html.matrix import render_node_matrix
 from kschedx.output.render.html.page import (
     bullets,
-    names,
+    name_list,
     page,
     paragraphs,
-    render_remainder,
+    render_omitted_count,
     section,
     table,
 )
@@ -31,8 +31,8 @@ from kschedx.output.render.html.usage import usage_section
 from kschedx.output.reports.admission import AdmissionExplanation
 from kschedx.output.reports.cards.card import Card
 from kschedx.output.reports.cards.why import (
-    MAX_REPORTS,
-    Explained,
+    MAX_ALSO_REPORTED,
+    AnyExplanation,
     other_cards,
     why_card,
     workload_fixes,
@@ -57,7 +57,7 @@ def render_why(report: WhyReport, source: str) -> str:
     # An overview with a single cause is replaced by the full answer for that cause.
     report = report.for_people
     others = list(other_cards(report))
-    explanation_count = min(len(report.shown), _MAX_CARDS)
+    explanation_count = min(len(report.shown_explanations), _MAX_CARDS)
     max_names = (
         _MAX_NODE_NAMES // (_ROWS_PER_EXPLANATION * explanation_count)
         if explanation_count > 1
@@ -76,39 +76,39 @@ def render_why(report: WhyReport, source: str) -> str:
             _details(subject, max_names, level=2) for subject in subjects if subject is not None
         ]
     to_do = workload_fixes(report)
-    # These are messages of nearby objects. The main card has the first `MAX_REPORTS` of them.
+    # These are messages of nearby objects. The main card has the first `MAX_ALSO_REPORTED` of them.
     also_reported = report.also_reported
-    other_reports = (*also_reported.items[MAX_REPORTS:], *also_reported.earlier)
+    other_reports = (*also_reported.items[MAX_ALSO_REPORTED:], *also_reported.earlier)
     cards = (_other_card(card, subject, max_names) for card, subject in others[:_MAX_CARDS])
     return page(
         why_card(report),
         tag("section", render_what_to_do(to_do, level=2)) if to_do else "",
         *details,
         section("Other reports", bullets(item.text for item in other_reports)),
-        section("In detail", *cards, render_remainder(len(others[_MAX_CARDS:]), "cause")),
+        section("In detail", *cards, render_omitted_count(len(others[_MAX_CARDS:]), "cause")),
         source=source,
     )
 
 
-def _other_card(card: Card, subject: Explained, max_names: int) -> Markup:
+def _other_card(card: Card, subject: AnyExplanation, max_names: int) -> Markup:
     """Render the card of a further cause, with the pods that share it and collapsed evidence."""
     pods = [pod.key for pod in subject.pods] if isinstance(subject, Explanation) else []
     pod_list = Markup()
     if len(pods) > 1:
-        pod_names = names(pods, f"{len(pods)} pods", _MAX_POD_NAMES)
+        pod_names = name_list(pods, f"{len(pods)} pods", _MAX_POD_NAMES)
         pod_list = tag("div", "This holds for ", pod_names, class_="pods")
     details = _details(subject, max_names, level=4)
     collapsed = tag("details", tag("summary", "Nodes and messages"), details) if details else ""
     return tag("div", render_card(card, level=3), pod_list, collapsed, class_="cause")
 
 
-def _details(subject: Explained, max_names: int, *, level: int) -> Markup:
+def _details(subject: AnyExplanation, max_names: int, *, level: int) -> Markup:
     """Render the evidence that a card leaves out about a pod, a workload or Kueue's admission.
 
     `max_names` limits the node names in each row of a table.
     """
     if isinstance(subject, AdmissionExplanation):
-        return section("Kueue", paragraphs(subject.details), level=level)
+        return section("Kueue", paragraphs(subject.detail_paragraphs), level=level)
     if isinstance(subject, ExplainedWorkload):
         heading = f"{subject.kind} {subject.name}"
         return section(heading, paragraphs(workload_details(subject)), level=level)
@@ -130,7 +130,7 @@ def _details(subject: Explained, max_names: int, *, level: int) -> Markup:
 
 def _placement_section(explanation: Explanation, *, level: int) -> Markup:
     """Render the section on the pod's assigned or nominated node; nothing if it has neither."""
-    return section("Its node", paragraphs(explanation.place()), level=level)
+    return section("Its node", paragraphs(explanation.placement_paragraphs()), level=level)
 
 
 def _nodes_by_reason_section(explanation: Explanation, *, level: int) -> Markup:
@@ -147,18 +147,18 @@ def _nodes_by_reason_section(explanation: Explanation, *, level: int) -> Markup:
 
 def _cause_sections(explanation: Explanation, max_names: int, *, level: int) -> Iterator[str]:
     """Yield the sections on each node's causes, on usage, on the autoscaler and on details."""
-    yield section("Node by node", matrix(explanation, max_names=max_names), level=level)
+    yield section("Node by node", render_node_matrix(explanation, max_names=max_names), level=level)
     yield usage_section(explanation, level=level)
     # A problem such as an unbound claim rejects the pod before any node is checked. This is what
     # would block the pod once that problem is fixed.
     also_blocked = explanation.also_blocked
     if also_blocked is not None and also_blocked.blockers:
         heading = f"Node by node, {also_blocked.condition}"
-        yield section(heading, matrix(also_blocked, max_names=max_names), level=level)
+        yield section(heading, render_node_matrix(also_blocked, max_names=max_names), level=level)
         yield usage_section(also_blocked, level=level)
     if explanation.scale_up is not None:
         yield _autoscaler_section(explanation.scale_up, level)
-    yield section("Explanation", paragraphs(explanation.details()), level=level)
+    yield section("Explanation", paragraphs(explanation.detail_paragraphs()), level=level)
 
 
 def _recorded_message_section(recorded: RecordedMessage, level: int) -> Markup:
@@ -178,7 +178,7 @@ def _recorded_message_section(recorded: RecordedMessage, level: int) -> Markup:
 def _autoscaler_section(scale_up: ScaleUpReport, level: int) -> Markup:
     """Render whether the autoscaler would add a node, or why it cannot use each node group."""
     rows = [(group.name, group.reason, group.remedy) for group in scale_up.answers]
-    columns = [scale_up.groups, "why not", "what would help"]
+    columns = [scale_up.group_noun, "why not", "what would help"]
     return section(
         "Autoscaler",
         tag("p", scale_up.message),
@@ -193,13 +193,17 @@ def _one_node_section(node: PodOnNode) -> Markup:
     amount_columns = ["needs", "free", "of", "short by"]
     room_rows = []
     for room in node.room:
-        amounts = [show(room.resource, n) for n in (room.need, room.free, room.allocatable)]
-        short_by = show(room.resource, room.short_by) if room.short_by else "-"
+        amounts = [show_amount(room.resource, n) for n in (room.need, room.free, room.allocatable)]
+        short_by = show_amount(room.resource, room.short_by) if room.short_by else "-"
         room_rows.append((room.resource, *amounts, short_by))
     rule_rows = [
         (
             rule.plugin or "Scheduler",
-            tag("span", rule.result.value.replace("-", " "), class_=why_tones.RULES[rule.result]),
+            tag(
+                "span",
+                rule.result.value.replace("-", " "),
+                class_=why_tones.BY_RULE_RESULT[rule.result],
+            ),
             "; ".join(cause.message for cause in rule.causes),
         )
         for rule in node.rules

@@ -12,19 +12,19 @@ from kschedx.base.words import join_few_names
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.output.render.statements.statement import (
     BriefStatement,
-    of_fix,
-    of_texts,
+    statement_for_fix,
+    text_statements,
     visible_rows,
 )
 from kschedx.output.reports.cards.check import problem_card
 from kschedx.output.reports.check import CheckReport, Problem
 
 
-def of_check(report: CheckReport) -> Iterator[BriefStatement]:
+def check_statements(report: CheckReport) -> Iterator[BriefStatement]:
     """Yield the problems, the most severe first, and then the notes."""
     for index, problem in enumerate(report.problems):
         yield _problem_statement(problem, f"/problems/{index}")
-    yield from of_texts("note", (*report.left_out, *report.notes), "/notes")
+    yield from text_statements("note", (*report.omission_notes, *report.notes), "/notes")
 
 
 def _problem_statement(problem: Problem, proof: str) -> BriefStatement:
@@ -44,6 +44,6 @@ def _problem_statement(problem: Problem, proof: str) -> BriefStatement:
         return statement
 
     fix = card.what_to_do.fixes.items[0]
-    fix_statement = of_fix("fix", fix.action, fix, proof)
+    fix_statement = statement_for_fix("fix", fix.action, fix, proof)
     rows = (*statement.rows, Row(Label.FIX, fix.action_as_clause), *fix_statement.rows)
     return replace(statement, rows=rows, commands=fix_statement.commands)

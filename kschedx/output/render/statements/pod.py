@@ -3,10 +3,10 @@
 A statement has a code, a text and a `proof`, which is a JSON Pointer into the full report. The
 parameter `proof` is the pointer to the part that a function describes, such as "/explanations/0".
 
-`pod_rows` gives a code and a proof to each labelled row of the short answer, called the card, and
-`of_pod` adds the facts that the card leaves out. A "lead" is a fact that may be behind the pod's
-diagnosis, such as a crashing network plugin. A "fallback" statement is dropped later if an earlier
-one has the same code and proof.
+`pod_row_statements` gives a code and a proof to each labelled row of the short answer, called the
+card, and `pod_detail_statements` adds the facts that the card leaves out. A "lead" is a fact that
+may be behind the pod's diagnosis, such as a crashing network plugin. A "fallback" statement is
+dropped later if an earlier one has the same code and proof.
 """
 
 from collections.abc import Iterator, Sequence
@@ -28,7 +28,7 @@ _MAX_BLOCKERS: Final = 6
 _DERIVED: Final = StatementKind.DERIVED
 
 
-def diagnosis_rows(code: str, diagnosis: ReportedDiagnosis, proof: str) -> RowStatements:
+def diagnosis_row_statements(code: str, diagnosis: ReportedDiagnosis, proof: str) -> RowStatements:
     """Yield each row of a diagnosis with a statement that has this `code`.
 
     The rows that come from a lead are yielded again, with the code and the proof of that lead.
@@ -40,7 +40,7 @@ def diagnosis_rows(code: str, diagnosis: ReportedDiagnosis, proof: str) -> RowSt
             yield row, _with_certainty(statement, lead)
 
 
-def pod_rows(explanation: Explanation, proof: str) -> RowStatements:
+def pod_row_statements(explanation: Explanation, proof: str) -> RowStatements:
     """Yield each row that the pod's card may have, with its statement.
 
     A row with more specific evidence, such as on preemption, is yielded again with a proof for
@@ -48,20 +48,22 @@ def pod_rows(explanation: Explanation, proof: str) -> RowStatements:
     """
     diagnosis = explanation.diagnosis
     preemption = explanation.preemption
-    yield from diagnosis_rows(explanation.situation, diagnosis, f"{proof}/diagnosis")
+    yield from diagnosis_row_statements(explanation.situation, diagnosis, f"{proof}/diagnosis")
     for row in diagnosis.rows:
         if row.label is Label.PREEMPTION and preemption is not None:
             yield row, row_statement(f"preemption-{preemption.verdict}", row, f"{proof}/preemption")
         if row.label is Label.AUTOSCALER and explanation.scale_up is not None:
             yield row, row_statement("autoscaler", row, f"{proof}/scaleUp")
-    for row in explanation.ignored_rules():
+    for row in explanation.ignored_rule_rows():
         yield row, row_statement(Topic.NOT_REPLAYED.code, row, proof)
     for index, remark in enumerate(explanation.remarks):
         row = Row(Label.UNSURE, remark.message)
         yield row, row_statement(remark.code, row, f"{proof}/remarks/{index}")
 
 
-def of_diagnosis(code: str, diagnosis: ReportedDiagnosis, proof: str) -> Iterator[BriefStatement]:
+def diagnosis_statements(
+    code: str, diagnosis: ReportedDiagnosis, proof: str
+) -> Iterator[BriefStatement]:
     """Yield a diagnosis and its leads as fallbacks, in case no row of the card covers them."""
     source = next((clause.source for clause in diagnosis.clauses if clause.source), None)
     text = diagnosis.reason or f"It {diagnosis.state}"  # such as "It is Pending"
@@ -92,14 +94,19 @@ def _with_certainty(statement: BriefStatement, lead: Lead) -> BriefStatement:
     return statement if is_seen else replace(statement, kind=StatementKind.TO_CHECK)
 
 
-def of_pod(explanation: Explanation, proof: str) -> Iterator[BriefStatement]:
+def pod_detail_statements(explanation: Explanation, proof: str) -> Iterator[BriefStatement]:
     """Yield the facts about a pod that go beyond the short answer, the most important first."""
-    yield from of_diagnosis(explanation.situation, explanation.diagnosis, f"{proof}/diagnosis")
+    yield from diagnosis_statements(
+        explanation.situation, explanation.diagnosis, f"{proof}/diagnosis"
+    )
     yield from _cause_statements(explanation, proof)
     yield from map(as_fallback, _remedy_statements(explanation, proof))
     # The kubelet's and the scheduler's own words are quoted from the pod's status.
     pod_status = Origin("Pod", explanation.pod.namespace, explanation.pod.name, "status")
-    for topic, text in explanation.place():  # on the pod's assigned or nominated node
+    for (
+        topic,
+        text,
+    ) in explanation.placement_paragraphs():  # on the pod's assigned or nominated node
         source = pod_status if topic is Topic.KUBELET else None
         yield BriefStatement(topic.code, text, proof, source=source)
     recorded_reasons = explanation.recorded.reasons if explanation.recorded else ()
@@ -112,7 +119,7 @@ def of_pod(explanation: Explanation, proof: str) -> Iterator[BriefStatement]:
     for index, remark in enumerate(explanation.remarks):
         remark_proof = f"{proof}/remarks/{index}"
         yield as_fallback(BriefStatement(remark.code, remark.message, remark_proof, kind=_DERIVED))
-    for topic, text in explanation.details():
+    for topic, text in explanation.detail_paragraphs():
         # The remarks (DETAILS), preemption and the leads have been yielded above.
         if topic not in (Topic.DETAILS, Topic.PREEMPTION, Topic.LEAD):
             yield BriefStatement(topic.code, text, proof, is_fallback=topic is Topic.NOT_REPLAYED)

@@ -10,8 +10,8 @@ from collections.abc import Iterator
 from kschedx.output.render.statements.statement import (
     BriefStatement,
     fix_statements,
-    of_outlook,
-    of_paragraphs,
+    outlook_statements,
+    paragraph_statements,
     row_statement,
     visible_rows,
 )
@@ -19,22 +19,22 @@ from kschedx.output.reports.cards.pod_groups import group_card, queue_card
 from kschedx.output.reports.pod_groups import PodGroupReport, QueueReport
 
 
-def of_group(report: PodGroupReport) -> Iterator[BriefStatement]:
+def group_statements(report: PodGroupReport) -> Iterator[BriefStatement]:
     """Yield the statements for a PodGroup's card, and then those for its details."""
     card = group_card(report)
     yield from (
         row_statement(report.group.state.value, row, "/rows") for row in visible_rows(card.rows)
     )
-    yield from of_outlook("waiting", card, "/outlook")
+    yield from outlook_statements("waiting", card, "/outlook")
     yield from fix_statements(card.what_to_do, "/fixes")
-    yield from of_paragraphs(report.group.paragraphs(), "/group")
+    yield from paragraph_statements(report.group.paragraphs(), "/group")
 
 
-def of_queue(report: QueueReport) -> Iterator[BriefStatement]:
+def queue_statements(report: QueueReport) -> Iterator[BriefStatement]:
     """Yield the statements for a queue's card, and one for each PodGroup that waits in it."""
     card = queue_card(report)
     yield from (row_statement("story", row, "/rows") for row in visible_rows(card.rows))
-    yield from of_outlook("waiting", card, "/outlook")
+    yield from outlook_statements("waiting", card, "/outlook")
     for index, group in enumerate(report.groups):
         # A reason that holds for the whole queue is not repeated for each group.
         reason = "" if report.reason else f": {group.reason}"

@@ -16,7 +16,7 @@ from kschedx.output.render.statements.statement import (
     BriefStatement,
     as_fallback,
     fix_statements,
-    of_outlook,
+    outlook_statements,
     row_statement,
     visible_rows,
 )
@@ -42,7 +42,7 @@ _PROOF_BY_TOPIC: Final = {
 """For each topic of the report's paragraphs, the JSON Pointer to the data behind it."""
 
 
-def of_preemption(report: PreemptReport) -> Iterator[BriefStatement]:
+def preemption_statements(report: PreemptReport) -> Iterator[BriefStatement]:
     """Yield the statements for the card, for the candidate nodes, and for how one is chosen."""
     card = preempt_card(report)
     victims_proof = _victims_proof(report)
@@ -53,7 +53,7 @@ def of_preemption(report: PreemptReport) -> Iterator[BriefStatement]:
             yield row_statement("victim", row, victims_proof)
         else:
             yield row_statement("story", row, "/story")
-    yield from of_outlook("story", card, "/outlook")
+    yield from outlook_statements("story", card, "/outlook")
     yield from fix_statements(card.what_to_do, "/fixes")
 
     # The diagnosis and the victims must be stated even if no visible row has them.
@@ -71,7 +71,7 @@ def of_preemption(report: PreemptReport) -> Iterator[BriefStatement]:
         victims = join_names([victim.text for victim in candidate.victims])
         text = f"{candidate.node}: evicts {victims}"
         yield BriefStatement("candidate", text, f"/candidates/{index}")
-    for topic, text in (*report.dry_run(), *report.consequences()):
+    for topic, text in (*report.dry_run_paragraphs(), *report.consequence_paragraphs()):
         yield BriefStatement(topic.code, text, _PROOF_BY_TOPIC.get(topic, ""))
 
 

@@ -17,11 +17,11 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.output.render.statements.statement import (
     BriefStatement,
     as_fallback,
+    effect_statements,
     fix_statements,
-    of_effects,
-    of_outlook,
-    of_texts,
+    outlook_statements,
     row_statement,
+    text_statements,
     visible_rows,
 )
 from kschedx.output.reports.cards.card import Card
@@ -38,46 +38,46 @@ from kschedx.replay.simulate.effect import Effect
 _MAX_RISKS: Final = 8
 
 
-def of_rollouts(report: RolloutList) -> Iterator[BriefStatement]:
+def rollout_list_statements(report: RolloutList) -> Iterator[BriefStatement]:
     """Yield the statements for a list of rollouts, with one for each workload's outcome."""
     card = rollout_list_card(report)
     yield from (row_statement("note", row, "/warnings") for row in visible_rows(card.rows))
-    yield from of_effects(report.effects, serious=True)
+    yield from effect_statements(report.effects, serious=True)
     for index, rollout in enumerate(report.rollouts):
         text = ": ".join(filter(None, (str(rollout.workload), rollout.message)))
         yield BriefStatement(rollout.outcome, text, f"/rollouts/{index}")
         yield from (row_statement("note", row, "/warnings") for row in rollout.rows)
-    yield from of_outlook("note", card, "/story")
+    yield from outlook_statements("note", card, "/story")
     yield from _detail_warning_statements(card.rows)
     yield BriefStatement("note", report.footer, "/rollouts")
 
 
-def of_rollout(report: RolloutReport) -> Iterator[BriefStatement]:
+def rollout_statements(report: RolloutReport) -> Iterator[BriefStatement]:
     """Yield the statements for one rollout: its risks, its card, its end and its assumptions."""
     yield from _risk_statements(report.assessment)
     yield from _card_statements(rollout_card(report), report.outcome, report.effects)
     yield BriefStatement("note", report.title, "/change")
-    yield from of_texts("at-the-end", report.ending, "/worst")
+    yield from text_statements("at-the-end", report.ending_sentences, "/worst")
     for index, failed in enumerate(report.failed_edits):
         text = f"It does not help to {failed.message}: {failed.reason}"
         yield BriefStatement("does-not-help", text, f"/failedEdits/{index}")
-    yield from of_texts("assumed", report.assumptions, "/assumptions")
+    yield from text_statements("assumed", report.assumptions, "/assumptions")
     yield BriefStatement("simulated", report.search_summary, "/search")
     yield BriefStatement(
         "note", f"the controller was {report.controller_basis.phrase}", "/controllerBasis"
     )
 
 
-def of_drain(report: DrainReport) -> Iterator[BriefStatement]:
+def drain_statements(report: DrainReport) -> Iterator[BriefStatement]:
     """Yield the statements for a drain: its risks, its card, what blocks it and its assumptions."""
     yield from _risk_statements(report.assessment)
     yield from _card_statements(drain_card(report, details=True), report.outcome, report.effects)
-    yield from of_texts("held-by", report.worst.held_by, "/worst/blocked")
-    yield from of_texts("assumed", report.assumptions, "/assumptions")
+    yield from text_statements("held-by", report.worst.held_by, "/worst/blocked")
+    yield from text_statements("assumed", report.assumptions, "/assumptions")
     yield BriefStatement("simulated", report.search.message, "/search")
 
 
-def of_what_if(report: WhatIfReport) -> Iterator[BriefStatement]:
+def what_if_statements(report: WhatIfReport) -> Iterator[BriefStatement]:
     """Yield the statements for a script, for a failure of nodes, or for a search for a maximum."""
     card = what_if_card(report)
     if isinstance(report, NodeCaseList):
@@ -88,7 +88,7 @@ def of_what_if(report: WhatIfReport) -> Iterator[BriefStatement]:
         card = replace(card, what_to_do=replace(card.what_to_do, fixes=fixes))
     yield from _risk_statements(report.assessment)
     yield from _card_statements(card, report.outcome, report.effects, "/rows")
-    yield from of_texts("assumed", report.assumptions, "/assumptions")
+    yield from text_statements("assumed", report.assumptions, "/assumptions")
 
 
 def _case_statements(report: NodeCaseList) -> Iterator[BriefStatement]:
@@ -122,13 +122,13 @@ def _card_statements(
             yield row_statement("note", row, "/warnings")
         else:
             yield row_statement(outcome, row, proof)
-    yield from of_effects(effects, serious=True)
+    yield from effect_statements(effects, serious=True)
     moments = (f"At {moment.time}, {moment.text}" for moment in card.timeline)
-    yield from of_texts(outcome, moments, proof)
+    yield from text_statements(outcome, moments, proof)
     yield as_fallback(BriefStatement(outcome, f"The outcome is: {outcome}", proof))
-    yield from of_outlook(outcome, card, "/outlook")
+    yield from outlook_statements(outcome, card, "/outlook")
     yield from fix_statements(card.what_to_do, "", "fixes")
-    yield from of_effects(effects, serious=False)
+    yield from effect_statements(effects, serious=False)
     yield from _detail_warning_statements(card.rows)
 
 

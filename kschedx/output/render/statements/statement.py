@@ -53,7 +53,7 @@ def as_fallback(statement: BriefStatement) -> BriefStatement:
     return replace(statement, is_fallback=True)
 
 
-def without_repetitions(statements: Iterable[BriefStatement]) -> Iterator[BriefStatement]:
+def drop_needless_fallbacks(statements: Iterable[BriefStatement]) -> Iterator[BriefStatement]:
     """Yield the statements, except for each fallback whose code and proof have occurred before."""
     seen: set[tuple[str, str]] = set()
     for statement in statements:
@@ -73,13 +73,13 @@ def row_statement(code: str, row: Row, proof: str) -> BriefStatement:
     return BriefStatement(code, row.text, proof, row.lines, row.source, row.kind, row.label)
 
 
-def of_outlook(code: str, card: Card, proof: str) -> Iterator[BriefStatement]:
+def outlook_statements(code: str, card: Card, proof: str) -> Iterator[BriefStatement]:
     """Yield a statement on what happens if nobody acts; nothing if the card does not say."""
     if card.outlook:
         yield BriefStatement(code, card.outlook, proof, kind=StatementKind.DERIVED)
 
 
-def of_fix(code: str, action: str, fix: Fix, proof: str) -> BriefStatement:
+def statement_for_fix(code: str, action: str, fix: Fix, proof: str) -> BriefStatement:
     """Return a statement with the text `action`, and with the commands and the rows of a fix."""
     rows = []
     for row in visible_rows(fix.rows):
@@ -101,9 +101,9 @@ def fix_statements(
     if to_do is None:
         return
     fixes = to_do.fixes
-    for index, (_, fix) in enumerate(to_do.shown(details=False)):
+    for index, (_, fix) in enumerate(to_do.shown_fixes(details=False)):
         action = fix.action_after_others if index else fix.action  # such as "Or uncordon n1"
-        yield of_fix("fix", action, fix, f"{parent}/{key}/{index}")
+        yield statement_for_fix("fix", action, fix, f"{parent}/{key}/{index}")
     if to_do.is_needed and not fixes.items:
         # Without a fix, the rows of `check` tell the user where to look.
         commands = tuple(line for row in fixes.check for line in row.lines)
@@ -118,17 +118,19 @@ def fix_statements(
         yield BriefStatement("avoid", warning, proof)
 
 
-def of_paragraphs(paragraphs: Iterable[TopicParagraph], proof: str) -> Iterator[BriefStatement]:
+def paragraph_statements(
+    paragraphs: Iterable[TopicParagraph], proof: str
+) -> Iterator[BriefStatement]:
     """Return a statement for each paragraph, with the code of its topic."""
     return (BriefStatement(topic.code, text, proof) for topic, text in paragraphs)
 
 
-def of_texts(code: str, texts: Iterable[str], proof: str) -> Iterator[BriefStatement]:
+def text_statements(code: str, texts: Iterable[str], proof: str) -> Iterator[BriefStatement]:
     """Return a statement for each text."""
     return (BriefStatement(code, text, proof) for text in texts)
 
 
-def of_effects(effects: Sequence[Effect], *, serious: bool) -> Iterator[BriefStatement]:
+def effect_statements(effects: Sequence[Effect], *, serious: bool) -> Iterator[BriefStatement]:
     """Yield a statement for each workload that loses pods in a simulation.
 
     `serious` selects either the serious effects or the others, so that a caller can put them at

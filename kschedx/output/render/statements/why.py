@@ -20,19 +20,19 @@ from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.statements import StatementKind
 from kschedx.output.render.statements.pod import (
     RowStatements,
-    diagnosis_rows,
-    of_diagnosis,
-    of_pod,
-    pod_rows,
+    diagnosis_row_statements,
+    diagnosis_statements,
+    pod_detail_statements,
+    pod_row_statements,
 )
 from kschedx.output.render.statements.statement import (
     BriefStatement,
     as_fallback,
+    effect_statements,
     fix_statements,
-    of_effects,
-    of_fix,
-    of_paragraphs,
+    paragraph_statements,
     row_statement,
+    statement_for_fix,
     visible_rows,
 )
 from kschedx.output.reports.cards.card import Card, WhatToDo
@@ -49,19 +49,19 @@ _SHORT_FIX_LABELS: Final = (Label.FIX, Label.RESULT, Label.LASTS, Label.HARM, La
 """The labels of the rows in which a card sums up the fix for the workload itself."""
 
 
-def of_why(report: WhyReport) -> Iterator[BriefStatement]:
+def why_statements(report: WhyReport) -> Iterator[BriefStatement]:
     """Yield the statements for the parts of the card in their order, and then further facts."""
     card = why_card(report)
     pod = _main_pod(report)
     summaries = _summaries(report)
     yield from _card_row_statements(report, card, pod)
-    yield from of_effects(report.effects, serious=True)
+    yield from effect_statements(report.effects, serious=True)
     yield from _outlook_statements(report, pod)
     yield from _all_fix_statements(report, pod)
     yield from _entry_statements(report, card, summaries)
     if report.admission is not None:
         diagnosis = report.admission.diagnosis
-        yield from of_diagnosis(diagnosis.code, diagnosis, "/admissions/0/diagnosis")
+        yield from diagnosis_statements(diagnosis.code, diagnosis, "/admissions/0/diagnosis")
     if report.shown_workload is not None:
         yield from _workload_statements(report.shown_workload, report)
     yield from _also_reported_statements(report)
@@ -69,7 +69,7 @@ def of_why(report: WhyReport) -> Iterator[BriefStatement]:
     if report.node is not None:  # the user has asked about one node
         yield from _node_statements(report.node)
     elif pod is not None:
-        yield from of_pod(pod, _pointer_to(pod, report))
+        yield from pod_detail_statements(pod, _pointer_to(pod, report))
     card_rows = visible_rows(card.rows)
     yield from (
         row_statement("note", row, "/notes") for row in report.note_rows if row not in card_rows
@@ -84,7 +84,9 @@ def _main_pod(report: WhyReport) -> Explanation | None:
     if report.featured_explanation:
         return report.featured_explanation
     if len(report.explanations) == 1:
-        return next(iter(report.shown), None)  # `shown` omits pods that only wait for Kueue
+        return next(
+            iter(report.shown_explanations), None
+        )  # `shown_explanations` omits pods that only wait for Kueue
     return None
 
 
@@ -123,15 +125,15 @@ def _rows_with_origins(report: WhyReport, pod: Explanation | None) -> RowStateme
         code = workload.diagnosis.code
         proof = "/workload/diagnosis"
         yield from ((row, row_statement(code, row, proof)) for row in workload_rows(report))
-        yield from diagnosis_rows(code, workload.diagnosis, proof)
+        yield from diagnosis_row_statements(code, workload.diagnosis, proof)
     if report.admission is not None:
         diagnosis = report.admission.diagnosis
-        yield from diagnosis_rows(diagnosis.code, diagnosis, "/admissions/0/diagnosis")
+        yield from diagnosis_row_statements(diagnosis.code, diagnosis, "/admissions/0/diagnosis")
         for row in diagnosis.rows:
             if row.label is Label.UNSURE:
                 yield row, row_statement("note", row, "/admissions/0/caveats")
     if pod is not None:
-        yield from pod_rows(pod, _pointer_to(pod, report))
+        yield from pod_row_statements(pod, _pointer_to(pod, report))
     for text in report.on_cron_job:
         row = Row(Label.NOTE, text)
         yield row, row_statement("note", row, "/explanations/0")
@@ -188,8 +190,8 @@ def _entry_statements(
                 yield from _would_help_statements(cause, proof)
             continue
 
-        # `faulty` is set if the cause is about workloads themselves, and not about their pods.
-        summary = summaries.get(cause.owners[0] if cause.faulty else cause.target)
+        # `first_faulty` is set if the cause is about workloads themselves, not about their pods.
+        summary = summaries.get(cause.owners[0] if cause.first_faulty else cause.target)
         reason = cause.reason if entry.text else ""
         text = ": ".join(filter(None, (entry.key, entry.title, reason)))
         statement = summary or BriefStatement(cause.code, "", proof)
@@ -211,10 +213,10 @@ def _would_help_statements(cause: OverviewRow, proof: str) -> Iterator[BriefStat
     """
     if cause.fix is not None and cause.fix is cause.shown_fix:
         text = f"For {cause.workloads[0]}, {cause.fix.action_as_clause}"
-        yield replace(of_fix("would-help", text, cause.fix, f"{proof}/fix"), commands=())
+        yield replace(statement_for_fix("would-help", text, cause.fix, f"{proof}/fix"), commands=())
     elif cause.fix_for_all is not None:
         text = f"For {join_few_names(cause.workloads)}, {cause.fix_for_all.action_as_clause}"
-        yield replace(of_fix("would-help", text, cause.fix_for_all, proof), commands=())
+        yield replace(statement_for_fix("would-help", text, cause.fix_for_all, proof), commands=())
 
 
 def _summaries(report: WhyReport) -> dict[Hashable, BriefStatement]:
@@ -225,7 +227,7 @@ def _summaries(report: WhyReport) -> dict[Hashable, BriefStatement]:
     """
     summaries: dict[Hashable, BriefStatement] = {}
     main_pod = _main_pod(report)
-    shown_keys = {explanation.pod.key for explanation in report.shown}
+    shown_keys = {explanation.pod.key for explanation in report.shown_explanations}
     for index, explanation in enumerate(report.explanations):
         key = explanation.pod.key
         if report.asked and key in shown_keys:  # `asked` is empty for a question about one pod
@@ -278,7 +280,9 @@ def _workload_statements(
         else:
             text = workload.not_created[0].message
         yield BriefStatement("pods-missing", text, "/workload", kind=_DERIVED)
-    yield from of_diagnosis(workload.diagnosis.code, workload.diagnosis, "/workload/diagnosis")
+    yield from diagnosis_statements(
+        workload.diagnosis.code, workload.diagnosis, "/workload/diagnosis"
+    )
 
 
 def _also_reported_statements(report: WhyReport) -> Iterator[BriefStatement]:
@@ -299,4 +303,4 @@ def _node_statements(node: PodOnNode) -> Iterator[BriefStatement]:
         for cause in rule.causes:
             text = f"The rule {rule.plugin} finds this on the node: {cause.message}"
             yield BriefStatement(cause.code, text, f"/node/rules/{index}")
-    yield from of_paragraphs(node.paragraphs(), "/node")
+    yield from paragraph_statements(node.paragraphs(), "/node")

@@ -18,9 +18,9 @@ from kschedx.advice.fix import Fix
 from kschedx.base.record import replace
 from kschedx.diagnosis.rows.effects import HEADINGS, EffectLine, EffectTable
 from kschedx.diagnosis.rows.row import Label, Row, Usage
-from kschedx.model.cluster.printed_commands import with_source
+from kschedx.model.cluster.printed_commands import with_source_options
 from kschedx.output.render.text.page import PIPE_WIDTH, Page, Style
-from kschedx.output.reports.cards.card import Card, CardEntry, Moment, NextQuestion, WhatToDo
+from kschedx.output.reports.cards.card import Card, CardEntry, NextQuestion, TimelineEvent, WhatToDo
 from kschedx.output.reports.settled import Settled
 
 _MAX_LINES: Final = 36
@@ -45,7 +45,7 @@ def render_card(card: Card, style: Style, write_more: Callable[[Page], None] | N
     `write_more` writes what options such as --details add between the card and its footer.
     """
     page = Page(style)
-    write_card(page, card if style.details else within_one_screen(card, style))
+    write_card(page, card if style.details else shorten_to_one_screen(card, style))
     if write_more is not None:
         write_more(page)
     _write_footer(page, card)
@@ -67,7 +67,7 @@ def render_beginning(card: Card, settled: Settled, style: Style) -> str:
     return page.text()
 
 
-def within_one_screen(card: Card, style: Style) -> Card:
+def shorten_to_one_screen(card: Card, style: Style) -> Card:
     """Return the card, shortened step by step until it fits one screen or nothing more can go.
 
     The height is measured at a fixed width, so that the content does not depend on the window.
@@ -76,7 +76,7 @@ def within_one_screen(card: Card, style: Style) -> Card:
     if to_do is None or to_do.fixes.shows_all:
         return card
     # Shorten the fixes one by one, beginning with the last. The first is always shown in full.
-    fix_count = len(list(to_do.shown(details=False)))
+    fix_count = len(list(to_do.shown_fixes(details=False)))
     for full_fix_count in range(fix_count - 1, 0, -1):
         if _height(card, style) <= _MAX_LINES:
             return card
@@ -105,17 +105,17 @@ def write_card(page: Page, card: Card) -> None:
 def write_below_verdict(page: Page, card: Card) -> None:
     """Write all that stands between the verdict of a card and its footer."""
     if rows := _visible_rows(card.rows, page):
-        page.gap()
+        page.blank_line()
         write_card_rows(page, rows, indent=2)
     _write_table(page, card.table)
     # Entries with a heading are a side matter, and follow the fixes instead.
     if card.entries and not card.entries_heading:
-        page.gap()
+        page.blank_line()
         _write_entries(page, card.entries, card.more_entries)
     if card.timeline:
         _write_timeline(page, card.timeline)
     if card.outlook:
-        page.gap()
+        page.blank_line()
         page.prose(card.outlook)
     if card.also_reported:
         page.heading("Also reported")
@@ -159,7 +159,7 @@ def _styled_verbatim_line(line: str, row: Row, page: Page) -> tuple[str, str]:
     """
     if row.label is Label.IN_GIT:
         return line, _DIFF_STYLES.get(line[:1], "")
-    return with_source(line, page.style.arguments), ""
+    return with_source_options(line, page.style.arguments), ""
 
 
 def _usage_bar(usage: Usage) -> str:
@@ -179,7 +179,7 @@ def _write_table(page: Page, table: EffectTable) -> None:
     if sum(widths) + 2 * len(widths) > page.style.width:
         widths[0] = len(HEADINGS[0])  # a longer name then gets a line of its own
 
-    page.gap()
+    page.blank_line()
     page.write_parts((_join_cells(HEADINGS, widths).rstrip(), "quiet"), indent=2)
     # The notes follow the last column, and may begin below its long heading.
     widths[-1] = max(len(line.cells[-1]) for line in lines) + 2
@@ -222,7 +222,7 @@ def _write_entries(page: Page, entries: Sequence[CardEntry], more: str) -> None:
     for index, (key, entry) in enumerate(zip(keys, shown, strict=True)):
         is_tall = bool(entry.text or _visible_rows(entry.rows, page))
         if index > 0 and (previous_is_tall or is_tall):
-            page.gap()
+            page.blank_line()
         previous_is_tall = is_tall
         page.prose(entry.title, indent=2, prefix=f"{key}  ")
         page.prose(entry.text, indent=len(key) + 4)
@@ -230,7 +230,7 @@ def _write_entries(page: Page, entries: Sequence[CardEntry], more: str) -> None:
     details_replace_more = page.style.details and any(entry.is_detail for entry in entries)
     if more and not details_replace_more:
         if previous_is_tall:
-            page.gap()
+            page.blank_line()
         page.prose(more, indent=2)
 
 
@@ -246,9 +246,9 @@ def _align_keys(keys: Sequence[str]) -> list[str]:
     return [key.ljust(width) for key in padded_keys]
 
 
-def _write_timeline(page: Page, timeline: Sequence[Moment]) -> None:
+def _write_timeline(page: Page, timeline: Sequence[TimelineEvent]) -> None:
     width = max(len(moment.time) for moment in timeline)
-    page.gap()
+    page.blank_line()
     for moment in timeline:
         page.prose(moment.text, indent=2, prefix=f"{moment.time:>{width}}  ")
 
@@ -257,18 +257,18 @@ def write_what_to_do(page: Page, to_do: WhatToDo) -> None:
     """Write the numbered fixes, and what not to do."""
     fixes = to_do.fixes
     details = page.style.details
-    shown = list(to_do.shown(details=details))
+    shown = list(to_do.shown_fixes(details=details))
     rows_by_fix = _rows_by_fix(shown, to_do, page)
     label_width = max((len(row.label) for rows in rows_by_fix for row in rows), default=0)
     if shown:
         page.heading(to_do.heading)
     elif to_do.is_needed:  # no fix is known, and the problem does not end by itself
-        page.gap()
+        page.blank_line()
         page.prose(fixes.why_none)
         write_card_rows(page, fixes.check, indent=2)
     for index, (number, fix) in enumerate(shown):
         if index:
-            page.gap()
+            page.blank_line()
         prefix = f"{number}. "
         page.prose(fix.action_after_others if index else fix.action, indent=2, prefix=prefix)
         write_card_rows(page, rows_by_fix[index], indent=2 + len(prefix), width=label_width)
@@ -276,7 +276,7 @@ def write_what_to_do(page: Page, to_do: WhatToDo) -> None:
     if fixes.why_no_way_back:  # undoing the change that caused the problem no longer helps
         warnings = [fixes.why_no_way_back, *warnings]
     if warnings:
-        page.gap()
+        page.blank_line()
     for warning in warnings:
         page.prose(warning, indent=2 if shown else 0)
     if details:
@@ -285,12 +285,12 @@ def write_what_to_do(page: Page, to_do: WhatToDo) -> None:
 
 def _write_left_out(page: Page, to_do: WhatToDo) -> None:
     """Write for --details why some fixes are not in the short answer, or were not found."""
-    if sentences := list(to_do.left_out()):
+    if sentences := list(to_do.omitted_fix_sentences()):
         page.heading("Not on the card")
     for sentence in sentences:
         page.prose(sentence, indent=2, prefix="- ")
     if to_do.fixes.why_no_moves:
-        page.gap()
+        page.blank_line()
         page.prose(to_do.fixes.why_no_moves, style="quiet")
 
 
@@ -360,7 +360,7 @@ def _has_diff(fix: Fix) -> bool:
 
 
 def _write_footer(page: Page, card: Card) -> None:
-    page.gap()
+    page.blank_line()
     if card.next_question is not None and not page.style.details:
         _write_next_question(page, card.next_question)
     write_footer(page, card.basis)
@@ -375,10 +375,10 @@ def write_footer(page: Page, basis: Sequence[str] = ()) -> None:
     page.prose(" ".join(filter(None, (source_sentence(page), *sentences))), style="quiet")
 
 
-def write_source(page: Page) -> None:
+def write_source_footer(page: Page) -> None:
     """Write the footer of an answer that has no card. It only names the input."""
     if page.style.source:
-        page.gap()
+        page.blank_line()
         page.prose(source_sentence(page), style="quiet")
 
 

@@ -20,13 +20,13 @@ from kschedx.findings.findings import Severity
 from kschedx.model.snapshot.files.field_path import ManifestField
 from kschedx.output.render import tones
 from kschedx.output.render.text.card import (
+    shorten_to_one_screen,
     source_sentence,
-    within_one_screen,
     write_below_verdict,
     write_footer,
 )
 from kschedx.output.render.text.page import PIPE_WIDTH, Page, Style, wrap
-from kschedx.output.reports.cards.check import by_kind, problem_card, summary_of
+from kschedx.output.reports.cards.check import group_similar_notes, problem_card, summarize_notes
 from kschedx.output.reports.check import Affected, CheckReport, Coverage, Problem
 
 _MIN_GUTTER: Final = 2
@@ -42,7 +42,7 @@ def render_check(report: CheckReport, style: Style, *, verbose: bool = False) ->
     written, unless `verbose` or --details is set.
     """
     page = Page(style)
-    tone = tones.of_check(report)
+    tone = tones.check_headline_tone(report)
     shows_everything = verbose or style.details
     if not report.findings and not shows_everything:
         _write_clean_pass(page, report, tone)
@@ -51,7 +51,7 @@ def render_check(report: CheckReport, style: Style, *, verbose: bool = False) ->
     _write_notes(page, report, shows_everything=shows_everything)
     if style.details and report.coverage and report.coverage.parts:
         _write_repository_parts(page, report.coverage)
-    page.prose(" ".join((report.message, *map(as_sentence, report.left_out))), style=tone)
+    page.prose(" ".join((report.message, *map(as_sentence, report.omission_notes))), style=tone)
     scheduler_sentence = f"Simulated with {report.scheduler_name}."
     if verbose and not style.details:  # with --details, the footer has this sentence
         page.prose(scheduler_sentence, style="quiet")
@@ -62,13 +62,15 @@ def render_check(report: CheckReport, style: Style, *, verbose: bool = False) ->
 def _write_problems(page: Page, problems: Iterable[Problem]) -> None:
     """Write all problems. Without --details, several similar notes share one headline."""
     groups: Iterable[Sequence[Problem]]
-    groups = [[problem] for problem in problems] if page.style.details else by_kind(problems)
+    groups = (
+        [[problem] for problem in problems] if page.style.details else group_similar_notes(problems)
+    )
     for group in groups:
         if len(group) > 1:
-            _write_headline(page, group[0], summary_of(group))
+            _write_headline(page, group[0], summarize_notes(group))
         else:
             _write_problem(page, group[0])
-        page.gap()
+        page.blank_line()
 
 
 def _write_notes(page: Page, report: CheckReport, *, shows_everything: bool) -> None:
@@ -86,7 +88,7 @@ def _write_notes(page: Page, report: CheckReport, *, shows_everything: bool) -> 
     for note in notes:
         page.prose(note, prefix="note: ")
     if notes:
-        page.gap()
+        page.blank_line()
 
 
 def _write_repository_parts(page: Page, coverage: Coverage) -> None:
@@ -96,7 +98,7 @@ def _write_repository_parts(page: Page, coverage: Coverage) -> None:
     for part in coverage.parts:
         text = f"{part}: {part.reason}" if part.reason else str(part)
         page.prose(text, prefix=f"  {part.state:<{width}}  ")
-    page.gap()
+    page.blank_line()
 
 
 def _write_clean_pass(page: Page, report: CheckReport, tone: str) -> None:
@@ -104,7 +106,9 @@ def _write_clean_pass(page: Page, report: CheckReport, tone: str) -> None:
 
     It has the summary and what was read, and below them what the check does not cover.
     """
-    summary = " ".join((report.message, *map(as_sentence, (*report.deletions, *report.left_out))))
+    summary = " ".join(
+        (report.message, *map(as_sentence, (*report.deletion_notes, *report.omission_notes)))
+    )
     source = source_sentence(page)
     if cell_len(f"{summary} {source}") <= min(page.width, PIPE_WIDTH):
         page.write_parts((summary, tone), (f" {source}".rstrip(), "quiet"), indent=0)
@@ -144,9 +148,11 @@ def _write_problem(page: Page, problem: Problem) -> None:
         page.write_unwrapped(f"--> {problem.position}", style="quiet", indent=gutter)
     if field is not None:
         label = problem.label if is_label_in_excerpt else ""
-        _write_excerpt(page, field, label, gutter, tones.SEVERITIES[problem.severity])
+        _write_excerpt(page, field, label, gutter, tones.BY_SEVERITY[problem.severity])
     card = problem_card(problem)
-    write_below_verdict(page, card if page.style.details else within_one_screen(card, page.style))
+    write_below_verdict(
+        page, card if page.style.details else shorten_to_one_screen(card, page.style)
+    )
 
 
 def _write_headline(page: Page, problem: Problem, headline: str) -> None:
@@ -154,9 +160,9 @@ def _write_headline(page: Page, problem: Problem, headline: str) -> None:
     prefix = f"{problem.severity.value}[{problem.rule}]"
     width = min(page.width, PIPE_WIDTH)
     first_line, *later_lines = wrap(
-        f"{prefix}: {page.short(headline)}", width, later=" " * (_MIN_GUTTER + 2)
+        f"{prefix}: {page.shorten_node_names(headline)}", width, later=" " * (_MIN_GUTTER + 2)
     )
-    tone = tones.SEVERITIES[problem.severity]
+    tone = tones.BY_SEVERITY[problem.severity]
     page.write_parts((prefix, tone), (first_line.removeprefix(prefix), "headline"), indent=0)
     for line in later_lines:
         page.write_unwrapped(line, style="headline", indent=0)
@@ -180,7 +186,7 @@ def _write_objects(page: Page, objects: Iterable[Affected], gutter: int) -> None
 
 def _label_fits_beside(page: Page, field: ManifestField, label: str, gutter: int) -> bool:
     """Return whether the label fits the line that underlines the field."""
-    line = f"{'':>{gutter}} | {field.before}{field.text} {page.short(label)}"
+    line = f"{'':>{gutter}} | {field.before}{field.text} {page.shorten_node_names(label)}"
     return cell_len(line) <= min(page.width, PIPE_WIDTH)
 
 
@@ -196,4 +202,4 @@ def _write_excerpt(page: Page, field: ManifestField, label: str, gutter: int, to
     write()
     write(f"{field.before}{field.text}{field.after}", number=field.line)
     carets = " " * cell_len(field.before) + "^" * cell_len(field.text)
-    write(f"{carets} {page.short(label)}".rstrip(), tone)
+    write(f"{carets} {page.shorten_node_names(label)}".rstrip(), tone)

@@ -16,7 +16,7 @@ from kschedx.output.render.text.card import render_card
 from kschedx.output.render.text.page import (
     Page,
     Style,
-    table,
+    new_table,
 )
 from kschedx.output.reports.cards.drain import drain_card
 from kschedx.output.reports.drain import DrainReport
@@ -61,16 +61,16 @@ def write_details(page: Page, report: DrainReport) -> None:
         page.prose(bullet, indent=2, prefix="- ")
     _write_budgets(page, run.budgets)
     assumptions = [("Assumed", text) for text in report.assumptions]
-    page.block([*assumptions, ("Simulated", report.search.message)])
+    page.paragraphs_after_gap([*assumptions, ("Simulated", report.search.message)])
 
 
 def _write_budgets(page: Page, budgets: Sequence[BudgetUse]) -> None:
     """Write the table of the PodDisruptionBudgets that cover pods on the drained nodes."""
     if not budgets:
         return
-    page.gap()
+    page.blank_line()
     number_columns = ["pods", "Ready", "needs", "allowed", "refused"]
-    budget_table = table(["PodDisruptionBudget", "rule", *number_columns], right=number_columns)
+    budget_table = new_table(["PodDisruptionBudget", "rule", *number_columns], right=number_columns)
     for usage in budgets[:_MAX_ROWS]:
         counts = (usage.pods, usage.healthy, usage.needed, usage.allowed, usage.refused)
         budget_table.add_row(usage.budget, usage.rule, *map(str, counts))

@@ -12,7 +12,7 @@ from typing import Final
 from kschedx.advice.fix import Fix
 from kschedx.advice.kubectl.shell import script_lines
 from kschedx.diagnosis.rows.row import Label
-from kschedx.model.cluster.printed_commands import with_source
+from kschedx.model.cluster.printed_commands import with_source_options
 from kschedx.output.render.text.page import PIPE_WIDTH, wrap
 
 _COMMENT_WIDTH: Final = PIPE_WIDTH - len("# ")
@@ -30,7 +30,7 @@ def render_fix(fix: Fix, arguments: Sequence[str] = ()) -> str:
         comments.append("This fix has no command, so make the change by hand.")
     if fix.confirm_heading:
         comments.append(fix.confirm_heading)
-    confirm_commands = (with_source(command, arguments) for command in fix.confirm_commands)
+    confirm_commands = (with_source_options(command, arguments) for command in fix.confirm_commands)
     lines = [*(f"# {line}" for line in comments), *confirm_commands]
     for command in fix.script:
         lines += [command] if command.startswith("#") else script_lines(command)

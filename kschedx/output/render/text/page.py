@@ -43,7 +43,7 @@ Only the terminal's own 16 colours are used, so that light and dark backgrounds 
 PIPE_WIDTH: Final = 100
 """The page width if the output is not a terminal. It also limits prose on a wide terminal."""
 MIN_WIDTH: Final = 60
-NARROW: Final = 80
+NARROW_WIDTH: Final = 80
 """Below this width, each row of a wide table is written as several lines of text."""
 _UNLIMITED_WIDTH: Final = 10_000
 _CONTROL: Final = lazy_compile(r"[\x00-\x09\x0b-\x1f\x7f-\x9f]")
@@ -53,7 +53,7 @@ _CONTROL_IN_COLOUR: Final = lazy_compile(rf"\x1b(?!\[[0-9;]*m)|(?!\x1b){_CONTROL
 _NODE_NAME_CANDIDATE: Final = lazy_compile(
     r'"[^"]*"|kubectl .*|kschedx .*|(?<![^\s(])[a-z0-9][a-z0-9.-]*[a-z0-9]'
 )
-"""Matches a word that may be a node's name, for `Page.short`.
+"""Matches a word that may be a node's name, for `Page.shorten_node_names`.
 
 It also matches a whole quotation or command, so that the names in those are not shortened.
 """
@@ -107,14 +107,14 @@ class Page:
         )
 
     @property
-    def narrow(self) -> bool:
-        return self.width < NARROW
+    def is_narrow(self) -> bool:
+        return self.width < NARROW_WIDTH
 
     def fits(self, rows: Table, *, indent: int) -> bool:
         """Return whether the table fits the page without wrapping any line."""
         return self._measure(rows).maximum + indent <= self.width
 
-    def fits_words(self, rows: Table, *, indent: int) -> bool:
+    def fits_if_wrapped(self, rows: Table, *, indent: int) -> bool:
         """Return whether the table fits the page if lines wrap only between words."""
         return self._measure(rows).minimum + indent <= self.width
 
@@ -179,7 +179,7 @@ class Page:
 
         for cells in (column._cells for column in rows.columns):  # rich has no public setter
             for number, cell in enumerate(cells):
-                if (short := self.short(str(cell))) != str(cell):
+                if (short := self.shorten_node_names(str(cell))) != str(cell):
                     cells[number] = Text(short, style=getattr(cell, "style", ""))
 
     def write_unwrapped(self, line: Text | str, *, indent: int, style: str = "") -> None:
@@ -202,7 +202,7 @@ class Page:
 
     def wrapped(self, text: str, *, indent: int) -> list[str]:
         """Return the lines of a text that begins in column `indent`."""
-        return wrap(self.short(text), min(self.width, PIPE_WIDTH) - indent)
+        return wrap(self.shorten_node_names(text), min(self.width, PIPE_WIDTH) - indent)
 
     def prose(self, text: str, *, indent: int = 0, prefix: str = "", style: str = "") -> None:
         """Write text that wraps only at spaces, so that no name is broken.
@@ -210,14 +210,17 @@ class Page:
         `prefix`, such as "1. ", begins the first line, and the other lines are aligned after it.
         """
         lines = wrap(
-            self.short(text), min(self.width, PIPE_WIDTH) - indent, prefix, " " * len(prefix)
+            self.shorten_node_names(text),
+            min(self.width, PIPE_WIDTH) - indent,
+            prefix,
+            " " * len(prefix),
         )
         if not lines and prefix:
             lines = [prefix]
         for line in lines:
             self.write_unwrapped(line, style=style, indent=indent)
 
-    def short(self, text: str) -> str:
+    def shorten_node_names(self, text: str) -> str:
         """Return the text with short node names. Quotations, commands and labels stay unchanged."""
         names = self.style.short_names
         return (
@@ -226,23 +229,23 @@ class Page:
             else text
         )
 
-    def gap(self) -> None:
+    def blank_line(self) -> None:
         """Write an empty line."""
         self._file.write("\n")
 
     def heading(self, text: str) -> None:
         """Begin a section, after an empty line."""
-        self.gap()
+        self.blank_line()
         self.prose(text, style="heading")
 
-    def head(self, report: Report, *, style: str) -> None:
+    def write_report_opening(self, report: Report, *, style: str) -> None:
         """Write the opening lines of a report: its verdict in `style`, and the scheduler's name.
 
         If the report treats an already scheduled pod as a new one, a note on that comes first.
         """
         styled = self._console.render_str
-        if isinstance(report, PodReport) and report.premise:
-            self.write(styled(report.premise, style="headline"))
+        if isinstance(report, PodReport) and report.already_scheduled_note:
+            self.write(styled(report.already_scheduled_note, style="headline"))
         self.write(styled(report.message, style=style))
         self.write(styled(report.scheduler_name, style="quiet"))
 
@@ -262,11 +265,11 @@ class Page:
         if grid.rows:
             self.write(grid)
 
-    def block(self, items: Iterable[Paragraph]) -> None:
+    def paragraphs_after_gap(self, items: Iterable[Paragraph]) -> None:
         """Write (heading, text) pairs after an empty line. Write nothing if there are none."""
         paragraphs = list(items)
         if paragraphs:
-            self.gap()
+            self.blank_line()
             self.paragraphs(paragraphs)
 
     def timeline(self, events: Sequence[tuple[str, str, str]], *, max_events: int) -> None:
@@ -305,7 +308,7 @@ def _grid() -> Table:
     return Table.grid(padding=(0, 2, 0, 0))
 
 
-def table(columns: Sequence[str], *, right: Sequence[str] = ()) -> Table:
+def new_table(columns: Sequence[str], *, right: Sequence[str] = ()) -> Table:
     """Create a table without borders. The columns in `right` are right-aligned."""
     from rich.table import Table
 
@@ -330,7 +333,7 @@ _MIN_LAST_COLUMN_WIDTH: Final = 36
 """Minimum width of a table's last column. With less room, its text moves below the row."""
 
 
-def write_remainder(page: Page, count: int, noun: str) -> None:
+def write_omitted_count(page: Page, count: int, noun: str) -> None:
     """Write a note such as "and 2 more nodes" below a table, if any are left out."""
     if count > 0:
         page.prose(f"and {format_count(count, f'more {noun}')}", style="quiet", indent=2)
@@ -353,7 +356,7 @@ def write_rows(
     A newline in the last cell begins a new line. `right` has the indexes of the right-aligned
     columns. With `header`, the first row is dim. It is left out if the last cells move below.
     """
-    rows = [[*map(page.short, row)] for row in rows]
+    rows = [[*map(page.shorten_node_names, row)] for row in rows]
     lines_by_column = ("\n".join(column).split("\n") for column in zip(*rows, strict=True))
     widths = [max(map(_display_width, lines)) for lines in lines_by_column]
     # Two spaces come before each column.

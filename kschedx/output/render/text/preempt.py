@@ -10,9 +10,9 @@ from typing import Final
 from kschedx.base.words import format_count, join_names
 from kschedx.diagnosis.explain.forecasts.if_pods_leave import Victim
 from kschedx.output.render.text.card import render_card
-from kschedx.output.render.text.page import Page, Style, table, write_remainder, write_rows
+from kschedx.output.render.text.page import Page, Style, new_table, write_omitted_count, write_rows
 from kschedx.output.reports.cards.preempt import preempt_card
-from kschedx.output.reports.preempt import COMPARISON, CRITERIA, PreemptReport
+from kschedx.output.reports.preempt import COMPARISON_HEADING, CRITERIA_HEADERS, PreemptReport
 
 _MAX_CANDIDATES: Final = 8
 _MAX_VICTIMS: Final = 12
@@ -28,20 +28,22 @@ def render_preempt(report: PreemptReport, style: Style) -> str:
 def _write_details(page: Page, report: PreemptReport) -> None:
     """Write what --details adds: Kueue's evictions, the scheduler's dry run and its effects."""
     if rows := report.evicted_workloads:
-        page.gap()
+        page.blank_line()
         write_rows(page, [("priority", "evicted", "ClusterQueue"), *rows], right=[0], header=True)
-    page.block(report.dry_run())
+    page.paragraphs_after_gap(report.dry_run_paragraphs())
     if report.candidates:
         _write_candidates(page, report)
     if len(report.candidates) > 1:
         _write_comparison(page, report)
-    page.block(report.consequences())
+    page.paragraphs_after_gap(report.consequence_paragraphs())
 
 
 def _write_candidates(page: Page, report: PreemptReport) -> None:
     """Write the table of the candidate nodes, the best first, with the pods evicted on each."""
-    page.gap()
-    candidates = table(["", "node", "evicts", "PDB violations", "spared"], right=["PDB violations"])
+    page.blank_line()
+    candidates = new_table(
+        ["", "node", "evicts", "PDB violations", "spared"], right=["PDB violations"]
+    )
     for rank, candidate in enumerate(report.candidates[:_MAX_CANDIDATES], start=1):
         candidates.add_row(
             str(rank),
@@ -51,7 +53,7 @@ def _write_candidates(page: Page, report: PreemptReport) -> None:
             join_names([pod.key for pod in candidate.spared]),
         )
     page.write(candidates, indent=2)
-    write_remainder(page, len(report.candidates) - _MAX_CANDIDATES, "candidate")
+    write_omitted_count(page, len(report.candidates) - _MAX_CANDIDATES, "candidate")
 
 
 def _format_victims(victims: tuple[Victim, ...]) -> str:
@@ -64,8 +66,8 @@ def _format_victims(victims: tuple[Victim, ...]) -> str:
 
 def _write_comparison(page: Page, report: PreemptReport) -> None:
     """Write each candidate's values for the criteria by which the scheduler picks a node."""
-    page.heading(COMPARISON)
-    comparison = table(["node", *CRITERIA], right=CRITERIA)
+    page.heading(COMPARISON_HEADING)
+    comparison = new_table(["node", *CRITERIA_HEADERS], right=CRITERIA_HEADERS)
     for candidate in report.candidates[:_MAX_CANDIDATES]:
-        comparison.add_row(candidate.node, *report.figures(candidate))
+        comparison.add_row(candidate.node, *report.criteria_values(candidate))
     page.write(comparison, indent=2)

@@ -10,9 +10,9 @@ from collections.abc import Sequence
 from rich.text import Text
 
 from kschedx.base.record import replace
-from kschedx.model.api.quantity import show
+from kschedx.model.api.quantity import show_amount
 from kschedx.output.render.text.card import render_card, write_card_rows
-from kschedx.output.render.text.page import Page, Style, table
+from kschedx.output.render.text.page import Page, Style, new_table
 from kschedx.output.reports.cards.queues import queues_card
 from kschedx.output.reports.queues import ClusterQueueRow, FlavorQuota, QueueRow, QueuesReport
 
@@ -28,7 +28,7 @@ def render_queues(report: QueuesReport, style: Style) -> str:
     def write_tables_and_rows(page: Page) -> None:
         _write_tables(page, report)
         if card.rows:
-            page.gap()
+            page.blank_line()
             write_card_rows(page, card.rows, indent=2)
 
     style = replace(style, details=True)  # the command has no --details, so it leaves nothing out
@@ -39,7 +39,7 @@ def render_queues(report: QueuesReport, style: Style) -> str:
 def _write_tables(page: Page, report: QueuesReport) -> None:
     """Write the queues of Volcano, and then the ClusterQueues of Kueue."""
     if report.queues:
-        queue_table = table(
+        queue_table = new_table(
             ["queue", "weight", "resource", *_AMOUNT_COLUMNS, *_POD_GROUP_COLUMNS],
             right=["weight", *_AMOUNT_COLUMNS, *_POD_GROUP_COLUMNS],
         )
@@ -48,7 +48,7 @@ def _write_tables(page: Page, report: QueuesReport) -> None:
             queue_table.add_row(
                 _name_with_state(queue), str(queue.weight), *_resource_cells(queue), *group_counts
             )
-        page.gap()
+        page.blank_line()
         if page.fits(queue_table, indent=2):
             page.write(queue_table, indent=2)
         else:
@@ -64,7 +64,7 @@ def _write_cluster_queues(page: Page, queues: Sequence[ClusterQueueRow]) -> None
     all_rows = (_QUOTA_COLUMNS, *(row for rows in rows_by_queue for row in rows))
     widths = [max(map(len, column)) for column in zip(*all_rows, strict=True)]
     for queue, rows in zip(queues, rows_by_queue, strict=True):
-        page.gap()
+        page.blank_line()
         facts = [f"cohort {queue.cohort}"] if queue.cohort else []
         if queue.weighted_share is not None:
             facts.append(f"share {queue.weighted_share}")
@@ -90,12 +90,16 @@ def _align_quota_row(row: Sequence[str], widths: Sequence[int]) -> str:
 
 def _quota_row(quota: FlavorQuota) -> tuple[str, ...]:
     amounts = quota.nominal, quota.used, quota.borrowed, quota.free, quota.at_most
-    return quota.flavor, quota.resource, *(show(quota.resource, amount) for amount in amounts)
+    return (
+        quota.flavor,
+        quota.resource,
+        *(show_amount(quota.resource, amount) for amount in amounts),
+    )
 
 
-def write_queue(page: Page, queue: QueueRow, *, indent: int) -> None:
+def write_queue_resources(page: Page, queue: QueueRow, *, indent: int) -> None:
     """Write the table of one Volcano queue's resources."""
-    rows = table(["resource", *_AMOUNT_COLUMNS], right=_AMOUNT_COLUMNS)
+    rows = new_table(["resource", *_AMOUNT_COLUMNS], right=_AMOUNT_COLUMNS)
     rows.add_row(*_resource_cells(queue))
     page.write(rows, indent=indent)
 
@@ -104,13 +108,13 @@ def _write_queues_separately(page: Page, report: QueuesReport) -> None:
     """Write each Volcano queue as a line with its resources below it, for narrow terminals."""
     for index, queue in enumerate(report.queues):
         if index > 0:
-            page.gap()
+            page.blank_line()
         line = Text(_name_with_state(queue), style="heading")
         group_counts = f"{queue.running} running, {queue.waiting} waiting, {queue.pending} pending"
         line.append(f"  weight {queue.weight}, {group_counts}", style="quiet")
         page.write(line, indent=2)
         if queue.resources:
-            write_queue(page, queue, indent=4)
+            write_queue_resources(page, queue, indent=4)
 
 
 def _name_with_state(queue: QueueRow) -> str:

@@ -9,8 +9,8 @@ from collections.abc import Iterable
 from rich.text import Text
 
 from kschedx.base.words import format_count
-from kschedx.output.render.text.card import write_source
-from kschedx.output.render.text.page import Page, Style, table
+from kschedx.output.render.text.card import write_source_footer
+from kschedx.output.render.text.page import Page, Style, new_table
 from kschedx.output.reports.score import ScoreReport
 from kschedx.replay.engine.attempt import NodeScore
 
@@ -18,19 +18,19 @@ from kschedx.replay.engine.attempt import NodeScore
 def render_score(report: ScoreReport, style: Style) -> str:
     """Render the report as text, wrapped to the style's width."""
     page = Page(style)
-    page.head(report, style="right" if report.decided else "wrong")
+    page.write_report_opening(report, style="right" if report.decided else "wrong")
     if report.nodes:
-        page.gap()
+        page.blank_line()
         _write_nodes(page, report)
-    page.block(report.paragraphs())
-    write_source(page)
+    page.paragraphs_after_gap(report.paragraphs())
+    write_source_footer(page)
     return page.text()
 
 
 def _write_nodes(page: Page, report: ScoreReport) -> None:
     """Write the table of scores. It omits the plugins that give every node the same score."""
     differing_plugins = [plugin for plugin in report.weights if plugin not in report.same]
-    nodes = table(["node", "total", "made of"], right=["total"])
+    nodes = new_table(["node", "total", "made of"], right=["total"])
     for score in report.nodes:
         breakdown = (
             _format_plugin_scores(score, differing_plugins, report)

@@ -13,5 +13,5 @@ def render_snapshot(report: SnapshotReport, style: Style) -> str:
     """Render the report as text, wrapped to the style's width."""
     page = Page(style)
     page.write(Text(report.message, style="headline"))
-    page.block(report.paragraphs())
+    page.paragraphs_after_gap(report.paragraphs())
     return page.text()

@@ -17,7 +17,7 @@ from kschedx.changes.scenarios.rollout.report import PolicyOutcome, TimelineEntr
 from kschedx.model.cluster.clock import format_time
 from kschedx.output.render import tones
 from kschedx.output.render.text.card import render_card
-from kschedx.output.render.text.page import Page, Style, table
+from kschedx.output.render.text.page import Page, Style, new_table
 from kschedx.output.reports.cards.upgrade import rollout_card, rollout_list_card
 from kschedx.output.reports.upgrade import RolloutList, RolloutReport
 
@@ -47,7 +47,7 @@ def write_details(page: Page, report: RolloutReport) -> None:
     for failed_edit in report.failed_edits:
         page.prose(f"{failed_edit.message}: {failed_edit.reason}", indent=2, prefix="- ")
     assumptions = [("Assumed", text) for text in report.assumptions]
-    page.block([*assumptions, ("Simulated", report.search_summary)])
+    page.paragraphs_after_gap([*assumptions, ("Simulated", report.search_summary)])
 
 
 def _write_events(page: Page, report: RolloutReport) -> None:
@@ -59,11 +59,13 @@ def _write_events(page: Page, report: RolloutReport) -> None:
     run = report.worst
     page.heading(report.title)
     _write_timeline(page, run.timeline)
-    for line in dict.fromkeys(filter(None, (run.reason, *run.not_checked, *report.ending))):
+    for line in dict.fromkeys(
+        filter(None, (run.reason, *run.not_checked, *report.ending_sentences))
+    ):
         page.prose(line, indent=2, prefix="- ")
     if report.best is not None:
-        page.heading(report.alternative)
-        _write_timeline(page, report.difference())
+        page.heading(report.best_case_heading)
+        _write_timeline(page, report.differing_best_case_events())
 
 
 def _write_timeline(page: Page, events: Sequence[TimelineEntry]) -> None:
@@ -76,9 +78,9 @@ def _write_policies(page: Page, policies: Sequence[PolicyOutcome]) -> None:
 
     The first of `policies` is the real scheduler.
     """
-    page.gap()
+    page.blank_line()
     page.write(Text("Today's scheduler, and two proposals that no release has", style="heading"))
-    comparison = table(["", *(result.policy for result in policies)])
+    comparison = new_table(["", *(result.policy for result in policies)])
     comparison.add_row("outcome", *(_outcome_cell(result) for result in policies))
     page.write(comparison, indent=2)
     today, *proposals = policies
@@ -93,7 +95,7 @@ def _write_policies(page: Page, policies: Sequence[PolicyOutcome]) -> None:
 def _outcome_cell(policy: PolicyOutcome) -> Text:
     if policy.outcome is None:
         return Text("does not apply", style="quiet")
-    return Text(policy.outcome.value, style=tones.ROLLOUTS[policy.outcome])
+    return Text(policy.outcome.value, style=tones.BY_ROLLOUT_OUTCOME[policy.outcome])
 
 
 def _write_list_details(page: Page, report: RolloutList) -> None:
@@ -102,4 +104,4 @@ def _write_list_details(page: Page, report: RolloutList) -> None:
         page.heading("Rollouts that complete with one more node")
     for added_node, count in report.room.items():
         page.prose(f"{added_node}: {format_count(count, 'rollout') if count else 'none'}", indent=2)
-    page.block(("Assumed", text) for text in report.assumptions)
+    page.paragraphs_after_gap(("Assumed", text) for text in report.assumptions)

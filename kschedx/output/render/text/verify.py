@@ -10,8 +10,8 @@ from typing import Final
 
 from rich.text import Text
 
-from kschedx.output.render.text.card import write_source
-from kschedx.output.render.text.page import Page, Style, table
+from kschedx.output.render.text.card import write_source_footer
+from kschedx.output.render.text.page import Page, Style, new_table
 from kschedx.output.reports.verify import VerifyReport
 
 _MAX_ROWS: Final = 20
@@ -20,16 +20,16 @@ _MAX_ROWS: Final = 20
 def render_verify(report: VerifyReport, style: Style) -> str:
     """Render the report as text, wrapped to the style's width."""
     page = Page(style)
-    page.head(report, style="wrong" if report.finding else "right")
+    page.write_report_opening(report, style="wrong" if report.finding else "right")
     differences = [(entry.pod.key, entry.difference) for entry in report.disagreements]
     _write_table(page, ("pod", "first difference"), differences)
-    page.block(report.skipped_pending())
-    page.gap()
+    page.paragraphs_after_gap(report.skipped_pending_paragraphs())
+    page.blank_line()
     page.write(Text(report.drift_message, style="waits" if report.drifted else "right"))
     drifted = [(drift.pod.key, drift.node, drift.causes[0].message) for drift in report.drifted]
     _write_table(page, ("pod", "node", "why it no longer fits"), drifted)
-    page.block(report.skipped_placed())
-    write_source(page)
+    page.paragraphs_after_gap(report.skipped_placed_paragraphs())
+    write_source_footer(page)
     return page.text()
 
 
@@ -37,8 +37,8 @@ def _write_table(page: Page, columns: Sequence[str], rows: Sequence[Sequence[str
     """Write the first rows as a table. The last column has a message, and the others have names."""
     if not rows:
         return
-    page.gap()
-    pod_table = table(columns)
+    page.blank_line()
+    pod_table = new_table(columns)
     shown_rows = rows[:_MAX_ROWS]
     widths = [max(map(len, cells)) for cells in zip(*shown_rows, strict=True)]
     # Names stay whole, so that they can be copied, if they take at most two thirds of the width.

@@ -33,4 +33,4 @@ def _write_details(page: Page, report: WhatIfReport) -> None:
             upgrade.write_details(page, report.rollout)
         if report.drain is not None:
             drain.write_details(page, report.drain)
-    page.block(report.basis)
+    page.paragraphs_after_gap(report.assumption_paragraphs)

@@ -24,8 +24,8 @@ from kschedx.output.render.text.page import (
 )
 from kschedx.output.reports.admission import AdmissionExplanation
 from kschedx.output.reports.cards.why import (
-    MAX_REPORTS,
-    Explained,
+    MAX_ALSO_REPORTED,
+    AnyExplanation,
     other_cards,
     why_card,
     workload_fixes,
@@ -61,10 +61,10 @@ def _write_asked_nodes(page: Page, report: WhyReport) -> None:
     from kschedx.output.render.text.why_details import write_node, write_nodes
 
     if report.node is not None:
-        page.block(featured.place())
+        page.paragraphs_after_gap(featured.placement_paragraphs())
         write_node(page, report.node)
     elif featured.nodes:
-        page.gap()
+        page.blank_line()
         write_nodes(page, featured)
     elif after_fix is not None:
         page.heading(f"Node by node, {after_fix.condition}:")
@@ -80,12 +80,12 @@ def _write_details(page: Page, report: WhyReport) -> None:
         write_what_to_do(page, to_do)
     # The card has shown the first MAX_REPORTS statements of nearby objects.
     also_reported = report.also_reported
-    other_statements = (*also_reported.items[MAX_REPORTS:], *also_reported.earlier)
+    other_statements = (*also_reported.items[MAX_ALSO_REPORTED:], *also_reported.earlier)
     if other_statements:
         page.heading("Other reports")
     for statement in other_statements:
         page.prose(statement.text, indent=2, prefix="- ")
-    main_explanations: list[Explained | None] = [
+    main_explanations: list[AnyExplanation | None] = [
         report.admission,
         report.featured_explanation,
         report.shown_workload,
@@ -94,19 +94,19 @@ def _write_details(page: Page, report: WhyReport) -> None:
         if explanation is not None:
             _write_details_of(page, explanation)
     for card, other_explanation in other_cards(report):
-        page.gap()
+        page.blank_line()
         write_card(page, card)
         _write_details_of(page, other_explanation)
 
 
-def _write_details_of(page: Page, explanation: Explained) -> None:
+def _write_details_of(page: Page, explanation: AnyExplanation) -> None:
     """Write the details of one explanation, which is about Kueue, a workload, or a pod."""
     from kschedx.output.render.text.why_details import write_details
 
     if isinstance(explanation, AdmissionExplanation):
-        page.block(explanation.details)
+        page.paragraphs_after_gap(explanation.detail_paragraphs)
     elif isinstance(explanation, ExplainedWorkload):
-        page.block(workload_details(explanation))
+        page.paragraphs_after_gap(workload_details(explanation))
     else:
         if _funnel_adds_names(explanation):
             _write_funnel(page, explanation)
@@ -129,7 +129,7 @@ def _funnel_adds_names(explanation: Explanation) -> bool:
 
 def _write_funnel(page: Page, explanation: Explanation) -> None:
     """Write the number of nodes, and below it how many and which are rejected for each reason."""
-    page.gap()
+    page.blank_line()
     page.prose(format_count(explanation.node_count, "node"), indent=2)
     count_width = len(str(explanation.node_count))
     rows = _merge_rare_rows(explanation.funnel)
@@ -144,7 +144,10 @@ def _write_funnel(page: Page, explanation: Explanation) -> None:
         return
     names = []
     for row in rows:
-        nodes = [*map(page.short, row.nodes[:_MAX_NAMES_IN_ROW]), *row.nodes[_MAX_NAMES_IN_ROW:]]
+        nodes = [
+            *map(page.shorten_node_names, row.nodes[:_MAX_NAMES_IN_ROW]),
+            *row.nodes[_MAX_NAMES_IN_ROW:],
+        ]
         names.append(_join_names_that_fit(nodes, names_width))
     write_rows(page, list(zip(counts, messages, names, strict=True)))
 
@@ -175,7 +178,7 @@ def _merge_rare_rows(rows: Sequence[FunnelRow]) -> Sequence[FunnelRow]:
 
 def _describe_location(row: FunnelRow, page: Page, width: int) -> str:
     """Return where a row's nodes are. If that text exceeds `width`, name only their node pools."""
-    if len(page.short(row.where)) <= width or row.is_foreign or not row.pools:
+    if len(page.shorten_node_names(row.where)) <= width or row.is_foreign or not row.pools:
         return row.where
     if len(row.pools) > 1:
         return f"in {format_count(len(row.pools), 'pool')}"
@@ -193,9 +196,9 @@ def _join_names_that_fit(nodes: Sequence[str], width: int) -> str:
 def _write_closest_node(page: Page, closest: ClosestNode) -> None:
     """Write a usage bar for the node that is closest to fitting, and who uses its resource."""
     unit = closest.unit
-    title = f"Closest: {page.short(closest.node)}  "
+    title = f"Closest: {page.shorten_node_names(closest.node)}  "
     free_text = f"  {unit.number(closest.free)} of {unit.amount(closest.allocatable)} free"
-    page.gap()
+    page.blank_line()
     room = page.width - 2 - len(free_text)  # for the title and the bar, after the indentation
     if room - len(title) < _MIN_BAR_WIDTH:
         page.prose(title, indent=2)

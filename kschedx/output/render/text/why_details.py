@@ -17,9 +17,9 @@ from kschedx.diagnosis.explain.rejections.also_blocked import AlsoBlocked
 from kschedx.diagnosis.explain.rejections.blockers import Blocker, Combination
 from kschedx.diagnosis.explain.rejections.node_report import PodOnNode
 from kschedx.diagnosis.explain.reported.recorded import RecordedMessage
-from kschedx.model.api.quantity import show
+from kschedx.model.api.quantity import show_amount
 from kschedx.output.render import why_tones
-from kschedx.output.render.text.page import Page, table, write_remainder
+from kschedx.output.render.text.page import Page, new_table, write_omitted_count
 from kschedx.output.reports.explanation import Explanation
 
 _MAX_COMBINATIONS: Final = 5
@@ -31,10 +31,10 @@ _MAX_SCALE_UP_LINES: Final = 12
 
 def write_details(page: Page, explanation: Explanation) -> None:
     """Write everything about a pod that the short answer leaves out, except for its fixes."""
-    page.block(_opening_paragraphs(explanation))
-    page.block(explanation.place())
+    page.paragraphs_after_gap(_opening_paragraphs(explanation))
+    page.paragraphs_after_gap(explanation.placement_paragraphs())
     if explanation.recorded is not None:
-        page.gap()
+        page.blank_line()
         _write_recorded_message(page, explanation.recorded)
     _write_causes(page, explanation)
     # For a pod that the scheduler skips, such as a gated one, show what a try would find.
@@ -59,25 +59,25 @@ def _opening_paragraphs(explanation: Explanation) -> Iterator[Paragraph]:
 def _write_causes(page: Page, explanation: Explanation) -> None:
     """Write why nodes reject the pod, the further details, and the autoscaler's reaction."""
     if explanation.nodes:
-        page.gap()
+        page.blank_line()
         write_nodes(page, explanation)
     elif explanation.blockers:
-        page.gap()
+        page.blank_line()
         if explanation.feasible:
             other_count = explanation.node_count - len(explanation.feasible)
             other_nodes = inflect(other_count, "the other node", f"the {other_count} other nodes")
             page.write(Text(f"It fits {join_names(explanation.feasible)}, but not {other_nodes}:"))
         _write_blockers(page, explanation)
-    page.block(explanation.details())
+    page.paragraphs_after_gap(explanation.detail_paragraphs())
     # A pod can be rejected before any node is checked, such as for an unbound claim. This is the
     # expected result on the nodes once that cause is gone.
     after_fix = explanation.also_blocked
     if after_fix is not None and after_fix.nodes:
-        page.gap()
+        page.blank_line()
         page.write(Text(f"Node by node, {after_fix.condition}:", style="heading"))
         write_nodes(page, after_fix)
     elif after_fix is not None and after_fix.blockers:
-        page.gap()
+        page.blank_line()
         page.write(Text(f"Other causes, {after_fix.condition}:", style="heading"))
         _write_blockers(page, after_fix)
     if explanation.scale_up is not None:
@@ -99,13 +99,13 @@ def _write_scale_up(page: Page, scale_up: ScaleUpReport) -> None:
 
 def _write_node_groups(page: Page, scale_up: ScaleUpReport, count: int) -> None:
     """Write whether the autoscaler adds a node, and why it cannot use its first `count` groups."""
-    page.block([("Autoscaler", scale_up.message)])
+    page.paragraphs_after_gap([("Autoscaler", scale_up.message)])
     shown_groups = scale_up.answers[:count]
     if shown_groups:
-        columns = [scale_up.groups, "why not"]  # the first header is "NodePool" or "node group"
+        columns = [scale_up.group_noun, "why not"]  # the first header is "NodePool" or "node group"
         has_remedies = any(group.remedy for group in shown_groups)
-        wide = table([*columns, "what would help"] if has_remedies else columns)
-        narrow = table(columns)
+        wide = new_table([*columns, "what would help"] if has_remedies else columns)
+        narrow = new_table(columns)
         for group in shown_groups:
             remedy_cells = [group.remedy] if has_remedies else []
             wide.add_row(group.name, group.reason, *remedy_cells)
@@ -122,8 +122,8 @@ def _write_node_groups(page: Page, scale_up: ScaleUpReport, count: int) -> None:
 def _write_recorded_message(page: Page, recorded: RecordedMessage) -> None:
     """Write the message of the cluster's own scheduler, with one row for each reason."""
     page.write(Text(recorded.title, style="heading"))
-    wide = table(["nodes", "reason", "look at"], right=["nodes"])
-    narrow = table(["nodes", "reason"], right=["nodes"])
+    wide = new_table(["nodes", "reason", "look at"], right=["nodes"])
+    narrow = new_table(["nodes", "reason"], right=["nodes"])
     for reason in recorded.reasons:
         nodes = str(reason.nodes or "")
         wide.add_row(nodes, reason.message, reason.look_at)
@@ -145,19 +145,19 @@ def _write_blockers(page: Page, result: Explanation | AlsoBlocked) -> None:
     causes_overlap = bool(result.combinations)
     blockers = result.blockers[:_MAX_CAUSES]
     count_columns = ["nodes", "only this"] if causes_overlap else ["nodes"]
-    wide = table([*count_columns, "blocked by", "detail"], right=count_columns)
+    wide = new_table([*count_columns, "blocked by", "detail"], right=count_columns)
     for blocker in blockers:
         counts = _count_cells(blocker, causes_overlap=causes_overlap)
         wide.add_row(*counts, blocker.subject, "\n".join(blocker.lines()))
     medium = _table_with_details_below(blockers, count_columns, causes_overlap=causes_overlap)
     if page.fits(wide, indent=2):
         page.write(wide, indent=2)
-    elif not page.narrow and page.fits_words(medium, indent=2):
+    elif not page.is_narrow and page.fits_if_wrapped(medium, indent=2):
         page.write(medium, indent=2)
     else:
         for blocker in blockers:
             _write_blocker_as_lines(page, blocker, causes_overlap=causes_overlap)
-    write_remainder(page, len(result.blockers) - len(blockers), "cause")
+    write_omitted_count(page, len(result.blockers) - len(blockers), "cause")
     if causes_overlap:
         _write_combinations(page, result.combinations)
 
@@ -174,7 +174,7 @@ def _table_with_details_below(
     blockers: Sequence[Blocker], count_columns: Sequence[str], *, causes_overlap: bool
 ) -> Table:
     """Return a table of causes with the details below each cause instead of beside it."""
-    causes = table([*count_columns, "blocked by"], right=count_columns)
+    causes = new_table([*count_columns, "blocked by"], right=count_columns)
     for blocker in blockers:
         lines = [Text(blocker.subject, style="heading"), *map(Text, blocker.lines())]
         causes.add_row(
@@ -198,8 +198,8 @@ def _write_blocker_as_lines(page: Page, blocker: Blocker, *, causes_overlap: boo
 
 def _write_combinations(page: Page, combinations: Sequence[Combination]) -> None:
     """Write the table of the nodes that several causes block at once."""
-    page.gap()
-    combination_table = table(
+    page.blank_line()
+    combination_table = new_table(
         ["nodes", "blocked by several causes at once", "which"], right=["nodes"]
     )
     for combination in combinations[:_MAX_COMBINATIONS]:
@@ -222,8 +222,10 @@ def _write_combinations(page: Page, combinations: Sequence[Combination]) -> None
 def write_nodes(page: Page, result: Explanation | AlsoBlocked) -> None:
     """Write a table with the result for each node."""
     has_scores = any(node.score is not None for node in result.nodes)
-    rows = table(["node", "score", "result"] if has_scores else ["node", "result"], right=["score"])
-    rows.columns[0].no_wrap = not page.narrow
+    rows = new_table(
+        ["node", "score", "result"] if has_scores else ["node", "result"], right=["score"]
+    )
+    rows.columns[0].no_wrap = not page.is_narrow
     for node in result.nodes:
         cells = [node.node]
         if has_scores:
@@ -238,7 +240,7 @@ def write_nodes(page: Page, result: Explanation | AlsoBlocked) -> None:
 
 def write_node(page: Page, node: PodOnNode) -> None:
     """Write the pod's requests, the node's free resources, and the result of each plugin."""
-    page.gap()
+    page.blank_line()
     if node.error:
         style = "waits"
     elif node.fits:
@@ -246,20 +248,26 @@ def write_node(page: Page, node: PodOnNode) -> None:
     else:
         style = "wrong"
     page.write(Text(node.message, style=style))
-    page.gap()
+    page.blank_line()
     amount_columns = ["needs", "free", "of", "short by"]
-    resources = table(["resource", *amount_columns], right=amount_columns)
+    resources = new_table(["resource", *amount_columns], right=amount_columns)
     for usage in node.room:
         name = usage.resource
-        cells = [show(name, amount) for amount in (usage.need, usage.free, usage.allocatable)]
-        resources.add_row(name, *cells, show(name, usage.short_by) if usage.short_by else "-")
+        cells = [
+            show_amount(name, amount) for amount in (usage.need, usage.free, usage.allocatable)
+        ]
+        resources.add_row(
+            name, *cells, show_amount(name, usage.short_by) if usage.short_by else "-"
+        )
     page.write(resources, indent=2)
     if node.rules:
-        page.gap()
-        rules = table(["rule", "result", "why"])
+        page.blank_line()
+        rules = new_table(["rule", "result", "why"])
         for rule in node.rules:
-            result = Text(rule.result.value.replace("-", " "), style=why_tones.RULES[rule.result])
+            result = Text(
+                rule.result.value.replace("-", " "), style=why_tones.BY_RULE_RESULT[rule.result]
+            )
             why = "\n".join(cause.message for cause in rule.causes)
             rules.add_row(rule.plugin or "Scheduler", result, why)
         page.write(rules, indent=2)
-    page.block(node.paragraphs())
+    page.paragraphs_after_gap(node.paragraphs())

@@ -37,7 +37,7 @@ class CardEntry(Record):
     """Whether only --details shows the entry. `Card.more_entries` counts such entries instead."""
 
 
-class Moment(Record):
+class TimelineEvent(Record):
     """One event of a short timeline."""
 
     time: str
@@ -71,18 +71,18 @@ class WhatToDo(Record):
     keeps_notes: bool = True
     """Whether a shortened fix keeps its command even if that needs several rows of notes."""
 
-    def left_out(self) -> Iterator[str]:
+    def omitted_fix_sentences(self) -> Iterator[str]:
         """Yield a sentence for each fix that the short answer omits, with the rule behind that."""
         # Imported late, because an answer without fixes does not need the rules.
-        from kschedx.advice.rules import REASONS
+        from kschedx.advice.rules import REASON_BY_RULE
 
-        for number, fix in self.shown(details=True):
+        for number, fix in self.shown_fixes(details=True):
             if fix.rule:
-                yield f"Fix {number}. {REASONS[fix.rule]} [{fix.rule}]"
+                yield f"Fix {number}. {REASON_BY_RULE[fix.rule]} [{fix.rule}]"
         for rejected in self.fixes.rejected:
             yield f"{as_sentence(rejected.message)} {rejected.reason} [{rejected.rule}]"
 
-    def shown(self, *, details: bool) -> Iterator[tuple[int, Fix]]:
+    def shown_fixes(self, *, details: bool) -> Iterator[tuple[int, Fix]]:
         """Return the fixes to show, each with its number. `details` stands for --details."""
         items = self.fixes.items
         numbers = self.numbers or range(1, len(items) + 1)
@@ -130,7 +130,7 @@ class Card(Record, kw_only=True):
     entries: tuple[CardEntry, ...] = ()
     more_entries: str = ""
     """Words such as "and 3 more reasons", if `entries` leaves some out."""
-    timeline: tuple[Moment, ...] = ()
+    timeline: tuple[TimelineEvent, ...] = ()
     outlook: str = ""
     """What happens if nobody acts, as a sentence; empty if that is not known."""
     also_reported: tuple[str, ...] = ()

@@ -25,7 +25,7 @@ _MIN_NOTES_IN_SUMMARY: Final = 3
 """The smallest number of similar notes that are summed up in one line."""
 
 
-def by_kind(problems: Iterable[Problem]) -> Iterator[Sequence[Problem]]:
+def group_similar_notes(problems: Iterable[Problem]) -> Iterator[Sequence[Problem]]:
     """Yield the problems in groups: many similar notes together, and any other problem alone.
 
     Notes are similar if each has one object, and they have the same rule, the same codes of risks
@@ -46,10 +46,10 @@ def by_kind(problems: Iterable[Problem]) -> Iterator[Sequence[Problem]]:
             yield from ([problem] for problem in group)
 
 
-def summary_of(notes: Sequence[Problem]) -> str:
+def summarize_notes(notes: Sequence[Problem]) -> str:
     """Return one line for similar notes: the first one's message, and the others' objects."""
     first, *others = notes
-    names = join_few_names(list(dict.fromkeys(note.named for note in others)))
+    names = join_few_names(list(dict.fromkeys(note.objects_text for note in others)))
     return f"{first.message}. {len(others)} more notes like it: {names}"
 
 

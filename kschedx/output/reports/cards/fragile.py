@@ -97,7 +97,7 @@ def _has_unknown_duration(workload: FragileWorkload) -> bool:
     """
     effect = workload.risk.effect
     is_timed = workload.fragility in _FRAGILITIES_WITH_DURATION
-    return bool(is_timed and effect and effect.is_short and not effect.down_seconds)
+    return bool(is_timed and effect and effect.ends_with_fewer_pods and not effect.down_seconds)
 
 
 def workload_entry(entry: FragileWorkload, noun: str) -> CardEntry:

@@ -35,7 +35,7 @@ def _offers_higher_priority(to_do: WhatToDo) -> bool:
     """Return whether the short answer has a fix that raises the priority, with its outcome."""
     return any(
         fix.outcome is not None and isinstance(fix.edits[0], RaisePriority)
-        for _, fix in to_do.shown(details=False)
+        for _, fix in to_do.shown_fixes(details=False)
     )
 
 
@@ -52,7 +52,7 @@ def _tone(report: PreemptReport) -> Tone:
         return Tone.NEUTRAL
     if report.solved:  # the evictions may still leave other workloads short of pods
         return Tone.WAITS if report.left_short else Tone.RIGHT
-    is_undecided = report.not_checked or report.undecided_by or report.under_way
+    is_undecided = report.not_checked or report.undecided_by or report.nomination_under_way
     return Tone.WAITS if is_undecided or report.helps_only_some else Tone.WRONG
 
 

@@ -14,11 +14,11 @@ from kschedx.advice.fix import Fixes
 from kschedx.base.words import inflect, join_all, join_few_names
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.verdicts.assessment import if_doubts_are_harmless
-from kschedx.diagnosis.rows.effects import table_of
+from kschedx.diagnosis.rows.effects import effect_table
 from kschedx.diagnosis.rows.row import Label, Row, in_label_order
 from kschedx.model.cluster.clock import format_duration
 from kschedx.model.cluster.printed_commands import kschedx
-from kschedx.output.reports.cards.card import Card, CardEntry, Moment, NextQuestion, WhatToDo
+from kschedx.output.reports.cards.card import Card, CardEntry, NextQuestion, TimelineEvent, WhatToDo
 from kschedx.output.reports.cards.simulation import tone_of
 from kschedx.output.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
 from kschedx.replay.simulate.effect import harmed_effects
@@ -37,7 +37,8 @@ def rollout_card(report: RolloutReport) -> Card:
         rows += (Row(Label.CHECK, text, lines=(command,)),)
         to_do = WhatToDo(Fixes(avoid=report.avoid), is_needed=False)
     moments = (
-        Moment(format_duration(event.at_seconds), event.message) for event in report.key_events
+        TimelineEvent(format_duration(event.at_seconds), event.message)
+        for event in report.key_events
     )
     return Card(
         verdict=report.message,
@@ -76,7 +77,7 @@ def rollout_list_card(report: RolloutList, *, details: bool = False) -> Card:
     if report.together:
         table = report.assessment.table(report.effects)
     else:
-        table = table_of(harmed_effects(report.effects))
+        table = effect_table(harmed_effects(report.effects))
     only_doubtful_count = sum(rollout.ends_well for rollout in report.rollouts)
     outlook_sentences = (
         *report.story,
@@ -101,8 +102,10 @@ def _list_entries(report: RolloutList, *, details: bool) -> tuple[tuple[CardEntr
 
     Without `details`, the rollouts that have nothing to report share the last entry.
     """
-    uneventful = [] if details else [rollout for rollout in report.rollouts if rollout.is_plain]
-    notable = [rollout for rollout in report.rollouts if details or not rollout.is_plain]
+    uneventful = (
+        [] if details else [rollout for rollout in report.rollouts if rollout.is_uneventful]
+    )
+    notable = [rollout for rollout in report.rollouts if details or not rollout.is_uneventful]
     shown = notable if details else notable[:_MAX_ENTRIES]
     entries = [_entry(rollout, _entry_key(rollout, report), details=details) for rollout in shown]
     if uneventful:
@@ -125,7 +128,7 @@ def _next_question(report: RolloutList) -> NextQuestion | None:
 
 def _own_answer_says_more(rollout: RolloutSummary, report: RolloutList) -> bool:
     """Return whether the question about this workload alone has a cause or a fix to add."""
-    return rollout.outcome.stops or bool(rollout.assessment.issues and not report.together)
+    return rollout.outcome.may_not_finish or bool(rollout.assessment.issues and not report.together)
 
 
 def _entry_key(rollout: RolloutSummary, report: RolloutList) -> str:

@@ -7,7 +7,7 @@ a verdict, labelled facts, a table of the effects on Ready pods, and fixes.
 
 from kschedx.advice.fix import Fixes
 from kschedx.base.record import replace
-from kschedx.diagnosis.rows.effects import table_of
+from kschedx.diagnosis.rows.effects import effect_table
 from kschedx.output.reports.cards.card import Card, WhatToDo
 from kschedx.output.reports.cards.drain import drain_card
 from kschedx.output.reports.cards.fragile import fragile_entries
@@ -32,7 +32,7 @@ def what_if_card(report: WhatIfReport, *, details: bool = False) -> Card:
     if isinstance(report, NodeCaseList):
         # For --each, a list of the harmed workloads replaces the table of effects.
         entries = tuple(fragile_entries(report, details=details))
-        return replace(card, table=table_of(()), entries=entries)
+        return replace(card, table=effect_table(()), entries=entries)
     if isinstance(report, ScriptReport):
         return _with_timeline(card, report, details=details)
     return card

@@ -12,7 +12,7 @@ from typing import Final
 from kschedx.advice.fix import Fixes
 from kschedx.base.record import replace
 from kschedx.diagnosis.explain.situation import Situation
-from kschedx.diagnosis.rows.effects import table_of
+from kschedx.diagnosis.rows.effects import effect_table
 from kschedx.diagnosis.rows.row import Label, Row, fit_rows_to_card, in_label_order
 from kschedx.output.reports.admission import AdmissionExplanation
 from kschedx.output.reports.cards.card import Card, NextQuestion, Tone, WhatToDo
@@ -22,9 +22,9 @@ from kschedx.output.reports.explanation import ExplainedWorkload, Explanation
 from kschedx.output.reports.overview import OverviewRow
 from kschedx.output.reports.why import WhyReport, workload_headline
 
-Explained = AdmissionExplanation | Explanation | ExplainedWorkload
+AnyExplanation = AdmissionExplanation | Explanation | ExplainedWorkload
 """What a card can be about: a job that waits for Kueue, pods, or a workload itself."""
-MAX_REPORTS: Final = 3
+MAX_ALSO_REPORTED: Final = 3
 """The number of problems of nearby objects that the card lists under "Also reported"."""
 _TONES: Final = {
     Situation.FITS_NOW: Tone.RIGHT,
@@ -50,12 +50,12 @@ def why_card(report: WhyReport) -> Card:
         first = listed_causes[0]
         introduction = "More on the first" if main is None else "More on the next reason"
         next_question = NextQuestion(introduction, "why", first.workload_target or first.target)
-    also_reported = report.also_reported.items[:MAX_REPORTS]
+    also_reported = report.also_reported.items[:MAX_ALSO_REPORTED]
     return Card(
         verdict=report.message,
         tone=_tone(report),
         rows=fit_rows_to_card(_main_card_rows(report), keep=(Label.PREEMPTION,)),
-        table=table_of(report.effects),
+        table=effect_table(report.effects),
         entries=entries,
         more_entries=more_entries,
         entries_heading="" if main is None else "Other reasons",
@@ -63,7 +63,7 @@ def why_card(report: WhyReport) -> Card:
         also_reported=tuple(statement.text for statement in also_reported),
         what_to_do=None if report.node else _what_to_do(report),  # --node shows no fixes
         next_question=next_question,
-        basis=tuple(filter(None, (report.footer, report.recorded, *report.limits))),
+        basis=tuple(filter(None, (report.footer, report.agreement_sentence, *report.limits))),
     )
 
 
@@ -83,7 +83,7 @@ def _listed_causes(report: WhyReport) -> tuple[OverviewRow, ...]:
     """Return the causes that the card does not show in full."""
     if report.is_overview:
         return report.overview
-    if report.has_one_answer:  # the featured explanation's fix helps all pods
+    if report.one_fix_helps_all:  # the featured explanation's fix helps all pods
         return ()
     return report.overview[1:]  # the first cause is shown in full
 
@@ -98,19 +98,19 @@ def _pod_rows(explanation: Explanation) -> Iterator[Row]:
     yield from explanation.priority_rows
 
 
-def other_cards(report: WhyReport) -> Iterator[tuple[Card, Explained]]:
+def other_cards(report: WhyReport) -> Iterator[tuple[Card, AnyExplanation]]:
     """Yield a card for each cause that the main card only lists, together with its explanation."""
     for admission in report.admissions:
         if admission is not report.admission:
             card = _card_with_fixes(report, admission.message, admission, admission.diagnosis.rows)
             yield card, admission
-    for explanation in report.shown:
+    for explanation in report.shown_explanations:
         if explanation is not report.featured_explanation:
-            rows = in_label_order((*_pod_rows(explanation), *explanation.doubts()))
+            rows = in_label_order((*_pod_rows(explanation), *explanation.doubt_rows()))
             tone = Tone.WRONG if explanation.stuck else situation_tone(explanation.situation)
             card = _card_with_fixes(report, explanation.message, explanation, rows)
             yield replace(card, tone=tone), explanation
-    for workload in report.faulty:
+    for workload in report.faulty_workloads:
         card = Card(
             verdict=workload_headline(workload),
             rows=workload.diagnosis.rows,
@@ -156,7 +156,7 @@ def _numbered_section(
     """
     if fixes is None:
         return None
-    return WhatToDo(fixes, numbers=tuple(report.numbers(fixes)), is_needed=is_needed)
+    return WhatToDo(fixes, numbers=tuple(report.numbers_of_fixes(fixes)), is_needed=is_needed)
 
 
 def workload_fixes(report: WhyReport) -> WhatToDo | None:
@@ -166,7 +166,7 @@ def workload_fixes(report: WhyReport) -> WhatToDo | None:
     """
     fixes = report.creation_fixes if report.pod_count else None
     heading = f"What to do about {report.asked}"
-    return WhatToDo(fixes, heading, tuple(report.numbers(fixes))) if fixes else None
+    return WhatToDo(fixes, heading, tuple(report.numbers_of_fixes(fixes))) if fixes else None
 
 
 def situation_tone(situation: Situation) -> Tone:

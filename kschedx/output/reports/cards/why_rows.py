@@ -38,7 +38,7 @@ def workload_rows(report: WhyReport) -> Iterator[Row]:
         yield from workload.diagnosis.rows
         if workload.remark:
             yield Row(Label.WHY, workload.remark)
-    if rejected_groups := report.unreplaced:  # pods that a kubelet has rejected
+    if rejected_groups := report.unreplaced_rejected_pods:  # pods that a kubelet has rejected
         group = rejected_groups[0]
         yield Row(
             Label.FOUND,
@@ -73,7 +73,7 @@ def _short_fix_rows(workload: ExplainedWorkload, report: WhyReport) -> Iterator[
     if is_one_line(fix.rows) and len(fix.steps) == 1:
         yield from (*fix.steps[0].hints, *command_rows(fix.steps))
     elif fix.commands:
-        number = report.numbers(Fixes((fix,)))[0]
+        number = report.numbers_of_fixes(Fixes((fix,)))[0]
         yield Row(Label.FIX, f"for the command, add --fix {number}")
 
 
@@ -118,16 +118,18 @@ def doubt_rows(report: WhyReport) -> Iterator[Row]:
     """Yield why the answer may be wrong, as when the cluster's scheduler reported otherwise."""
     featured = report.featured_explanation
     if featured is not None:
-        yield from featured.doubts()
+        yield from featured.doubt_rows()
     # A message that has the same reasons in other words does not count as a difference.
     differing_count = sum(
         explanation.agreements.get(AgreementStatus.DIFFERS, 0) - explanation.reworded_count
         for explanation in report.explanations
     )
-    if differing_count and not (featured and featured.differs):  # the featured pod reports its own
+    if differing_count and not (
+        featured and featured.differs_from_scheduler
+    ):  # the featured pod reports its own
         pods = format_count(differing_count, "pod")
         yield Row(
             Label.UNSURE, f"for {pods}, the scheduler's last message differs from this replay"
         )
     for explanation in report.explanations:
-        yield from explanation.ignored_fields()
+        yield from explanation.ignored_field_rows()

@@ -31,18 +31,24 @@ from kschedx.replay.autoscalers.cluster_autoscaler.orchestrator import Autoscale
 from kschedx.replay.autoscalers.cluster_autoscaler.packing import Packing
 from kschedx.replay.autoscalers.cluster_autoscaler.pods import (
     EqualPods,
-    delay_of,
     pods_to_help,
+    scale_up_delay_of,
     why_ignored,
     without_expendable_pods,
 )
 from kschedx.replay.autoscalers.cluster_autoscaler.templates import (
     Template,
-    selected_keys,
+    selected_label_keys,
     templates_of,
 )
 from kschedx.replay.autoscalers.reasons import Reason, Why
-from kschedx.replay.autoscalers.scale_up import OTHERS, ExpectedNode, GroupAnswer, Obstacle, ScaleUp
+from kschedx.replay.autoscalers.scale_up import (
+    OTHER_GROUPS,
+    ExpectedNode,
+    GroupAnswer,
+    Obstacle,
+    ScaleUp,
+)
 from kschedx.replay.engine.scheduler import Scheduler
 
 _EMPTY_ANSWER: Final = ScaleUp(CLUSTER_AUTOSCALER)
@@ -82,7 +88,9 @@ class NodeGroupAnswers(Autoscaler):
 
     def _orchestrator(self, pod_sets: Sequence[EqualPods]) -> Orchestrator:
         """Prepare the autoscaler's loop, with the groups that have a status and a template."""
-        keys = frozenset(key for equal in pod_sets for key in selected_keys(equal.pods[0].pod))
+        keys = frozenset(
+            key for equal in pod_sets for key in selected_label_keys(equal.pods[0].pod)
+        )
         usable = {
             group: templates
             for group, templates in self._templates(keys).items()
@@ -103,21 +111,21 @@ class NodeGroupAnswers(Autoscaler):
         if self._is_cluster_unhealthy:
             return [()]
         pod_sets = self._pods_to_help(map(self._cluster.view, pods))
-        runs = self._orchestrator(pod_sets).orders()
+        runs = self._orchestrator(pod_sets).possible_scale_ups()
         runs = sorted(runs, key=lambda run: len(run.packing.placed))
         # Room is scarce if some choices help fewer pods than others, or if a group gets full.
         is_room_scarce = len(runs[0].packing.placed) < len(runs[-1].packing.placed) or any(
-            run.fills(group) for run in runs for group in run.counts
+            run.fills(group) for run in runs for group in run.new_node_counts
         )
         if is_room_scarce:
             first_by_node_counts: dict[frozenset[tuple[NodeGroup, int]], AutoscalerRun] = {}
             for run in runs:
-                first_by_node_counts.setdefault(frozenset(run.counts.items()), run)
+                first_by_node_counts.setdefault(frozenset(run.new_node_counts.items()), run)
             runs = list(first_by_node_counts.values())
         else:  # With room to spare, only the zones or the sizes of the nodes differ.
             runs = runs[:1]
         # Equal pods whose rules look only at their own node can swap places without any effect.
-        are_interchangeable = len(pod_sets) == 1 and pod_sets[0].is_local
+        are_interchangeable = len(pod_sets) == 1 and pod_sets[0].has_node_local_rules
         pods_compete = len(self._cluster.waiting) > 1 and not are_interchangeable
         is_contested = len(runs) > 1 or (is_room_scarce and pods_compete)
         return [list(self._added_nodes(run, pod_sets, is_contested=is_contested)) for run in runs]
@@ -126,21 +134,21 @@ class NodeGroupAnswers(Autoscaler):
         self, run: AutoscalerRun, pod_sets: Sequence[EqualPods], *, is_contested: bool
     ) -> Iterator[AddedNode]:
         """Yield the nodes that one run adds, each with the pods that it has put there."""
-        pods_by_node: dict[str, list[Pod]] = {name: [] for name in run.packing.added}
+        pods_by_node: dict[str, list[Pod]] = {name: [] for name in run.packing.added_nodes}
         for equal in pod_sets:
             for view in equal.pods:
                 node_name = run.packing.placed.get(view.key, "")
                 if node_name in pods_by_node:
                     pods_by_node[node_name].append(view.pod)
-        for name, template in run.packing.added.items():
+        for name, template in run.packing.added_nodes.items():
             pods = pods_by_node[name]
             yield AddedNode(
                 run.packing.node(name).node,
-                template.like.node,
+                template.copied_node.node,
                 tuple(pod.key for pod in pods),
                 delay_seconds=min(map(self._delay_left, pods), default=0),
                 is_contested=is_contested,
-                doubt=next(filter(None, map(self._unknown_group_for, pods)), ""),
+                unknown_group=next(filter(None, map(self._unknown_group_for, pods)), ""),
             )
 
     @cached_property
@@ -157,18 +165,18 @@ class NodeGroupAnswers(Autoscaler):
 
     def _delay_left(self, pod: Pod) -> int:
         """Return the seconds that are left of the scale-up delay in the pod's annotation."""
-        if not (delay := delay_of(pod)):
+        if not (delay := scale_up_delay_of(pod)):
             return 0
         age = age_of(pod.metadata.creation_timestamp, self._cluster.calendar) or 0
         return max(delay - age, 0)
 
     def may_add_for(self, pod: Pod) -> bool:
-        return any(group.headroom or group.upcoming for group in self._suitable_groups(pod))
+        return any(group.headroom or group.upcoming_nodes for group in self._suitable_groups(pod))
 
     def _suitable_groups(self, pod: Pod) -> Iterator[NodeGroup]:
         """Yield the groups with a template that passes the filters which look only at one node."""
         rules = self._scheduler.rules_if_tried(self._cluster.view(pod), self._cluster)
-        for group, templates in self._templates(frozenset(selected_keys(pod))).items():
+        for group, templates in self._templates(frozenset(selected_label_keys(pod))).items():
             nodes = (template.example for template in templates if group.statuses)
             if any(rules is None or not rules.rejected_by_node_alone(node) for node in nodes):
                 yield group
@@ -185,12 +193,14 @@ class NodeGroupAnswers(Autoscaler):
             return self._initializing(self._status.time)
         answers = {
             group: self._next_nodes.answer(group, templates, pod)
-            for group, templates in self._templates(frozenset(selected_keys(pod))).items()
+            for group, templates in self._templates(frozenset(selected_label_keys(pod))).items()
         }
         suitable = tuple(
             status for group in self._suitable_groups(pod) for status in group.statuses
         )
-        base = replace(_EMPTY_ANSWER, reported=self._status is not None, suitable_groups=suitable)
+        base = replace(
+            _EMPTY_ANSWER, knows_groups=self._status is not None, suitable_groups=suitable
+        )
         # These groups would add a node for the pod if it were the only waiting one.
         willing = [group for group, answer in answers.items() if not answer.reason]
         if not willing:
@@ -206,8 +216,8 @@ class NodeGroupAnswers(Autoscaler):
         age = age_of(since, self._cluster.calendar) or 0
         is_late = age > RETRY_SECONDS
         why = Why.STILL_INITIALIZING.of(age=age) if is_late else Reason(Why.INITIALIZING)
-        unknown = GroupAnswer(OTHERS, why, decided=False)
-        return replace(_EMPTY_ANSWER, reported=False, answers=(unknown,))
+        unknown = GroupAnswer(OTHER_GROUPS, why, decided=False)
+        return replace(_EMPTY_ANSWER, knows_groups=False, answers=(unknown,))
 
     @cached_property
     def _next_nodes(self) -> NextNodes:
@@ -233,7 +243,7 @@ class NodeGroupAnswers(Autoscaler):
     def _final_runs(self) -> list[AutoscalerRun]:
         """The possible final states for all waiting pods, once the scheduler has placed them."""
         pod_sets = list(dict.fromkeys(self._equal_pods_by_key.values()))
-        return self._orchestrator(pod_sets).ends(self._nodes_with_expendable_pods)
+        return self._orchestrator(pod_sets).possible_final_states(self._nodes_with_expendable_pods)
 
     def _answer_with_competition(
         self, base: ScaleUp, equal: EqualPods, answers: Mapping[NodeGroup, GroupAnswer]
@@ -293,16 +303,16 @@ class NodeGroupAnswers(Autoscaler):
         """Return the answer of a group whose new nodes only take other waiting pods."""
         if not all(run.fills(group) for run in self._final_runs):
             return GroupAnswer(group.name, Reason(Why.REJECTS_AFTER_OTHERS))
-        why = Reason(Why.FILLED_BY_OTHERS, group.limit)
+        why = Reason(Why.FILLED_BY_OTHERS, group.limit_values)
         # The closeness is the same as for a suitable group that is at its maximum already.
         return GroupAnswer(group.name, why, closeness=2, obstacle=Obstacle.LIMIT)
 
     def _with_node(self, base: ScaleUp, groups: Sequence[NodeGroup], pod: Pod) -> ScaleUp:
         """Return `base` with a node from one of `groups`, preferring those that grow already."""
-        growing = [group for group in groups if group.upcoming]
+        growing = [group for group in groups if group.upcoming_nodes]
         pools = tuple(dict.fromkeys(group.pool for group in growing or groups))
-        upcoming = sum(group.upcoming for group in growing)
-        delay = 0 if upcoming else delay_of(pod)
+        upcoming = sum(group.upcoming_nodes for group in growing)
+        delay = 0 if upcoming else scale_up_delay_of(pod)
         node = ExpectedNode(pools, starting=upcoming, delay_seconds=delay)
         if upcoming == 1 and (registered_names := growing[0].starting):
             node = replace(node, source=registered_names[0], has_registered=True)
@@ -325,9 +335,9 @@ class NodeGroupAnswers(Autoscaler):
         """Yield an "unknown" answer if the snapshot may not show all node groups."""
         examples = (next(iter(names)) for names in self._cluster.grouped(_creator_of).values())
         if creator := group_creator([self._cluster.nodes[name].node for name in examples]):
-            yield GroupAnswer(OTHERS, Why.GROUPS_ON_DEMAND.of(product=creator), decided=False)
+            yield GroupAnswer(OTHER_GROUPS, Why.GROUPS_ON_DEMAND.of(product=creator), decided=False)
         elif self._status is None:
-            yield GroupAnswer(OTHERS, Reason(Why.STATUS_NOT_READ), decided=False)
+            yield GroupAnswer(OTHER_GROUPS, Reason(Why.STATUS_NOT_READ), decided=False)
 
 
 def _groups_received(
@@ -338,9 +348,9 @@ def _groups_received(
     Which of a controller's pods get the last nodes is chance, so they share one answer. If `equal`
     gets no node, the result has those of the `willing` groups that take its `siblings`.
     """
-    if groups := run.groups_of(equal):
+    if groups := run.groups_hosting(equal):
         return groups
-    of_siblings = {group for sibling in siblings for group in run.groups_of(sibling)}
+    of_siblings = {group for sibling in siblings for group in run.groups_hosting(sibling)}
     return of_siblings.intersection(willing)
 
 

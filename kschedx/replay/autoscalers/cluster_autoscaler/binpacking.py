@@ -21,7 +21,7 @@ from kschedx.replay.autoscalers.cluster_autoscaler.pods import EqualPods
 from kschedx.replay.autoscalers.cluster_autoscaler.templates import Template
 
 
-class Option(Record):
+class ScaleUpOption(Record):
     """A possible scale-up of one node group. Upstream: expander.Option."""
 
     template: Template
@@ -35,7 +35,7 @@ class Option(Record):
     @property
     def waste(self) -> Fraction:
         """The unrequested fraction of the new nodes' cpu, plus that of their memory."""
-        status = self.template.like.node.status
+        status = self.template.copied_node.node.status
         waste = Fraction(0)
         for name in (CPU, MEMORY):
             size = scheduler_amount(name, (status.capacity or status.allocatable).get(name, 0))
@@ -44,9 +44,9 @@ class Option(Record):
         return waste
 
 
-def estimate(
+def estimate_scale_up(
     start: Packing, template: Template, pods: Iterable[EqualPods], limit: int
-) -> Option | None:
+) -> ScaleUpOption | None:
     """Pack the pods, the largest first, on up to `limit` new nodes made from `template`.
 
     `start` is not modified. Return None if no pod fits a new node.
@@ -55,17 +55,17 @@ def estimate(
     new_nodes: list[str] = []
     helped_pods: list[PodView] = []
     for replicas in sorted(pods, key=lambda equal: -_share_of_node(equal.pods[0], template)):
-        waiting_before = packing.waiting(replicas)
+        waiting_before = packing.unplaced_pods(replicas)
         # Fill the nodes that were added for earlier pods before adding more.
         packing.place_all(replicas, new_nodes)
-        for pod in packing.waiting(replicas):
+        for pod in packing.unplaced_pods(replicas):
             if packing.place(pod, replicas, deque(_nodes_to_try(pod, new_nodes))):
                 continue
             # The next node is added to a copy, which is dropped if the pod does not fit the node.
             larger = packing.fork()
             if len(new_nodes) == limit:
                 break
-            new_node = larger.add(template)
+            new_node = larger.add_node(template)
             if not larger.place(pod, replicas, deque([new_node])):
                 break
             packing = larger
@@ -73,12 +73,12 @@ def estimate(
         helped_pods += (pod for pod in waiting_before if pod.key in packing.placed)
     if not new_nodes:
         return None
-    return Option(template, len(new_nodes), tuple(helped_pods), packing)
+    return ScaleUpOption(template, len(new_nodes), tuple(helped_pods), packing)
 
 
 def _share_of_node(pod: PodView, template: Template) -> float:
     """Return the fraction of a new node's cpu that the pod requests, plus that of its memory."""
-    sizes = template.like.allocatable
+    sizes = template.copied_node.allocatable
     return sum(pod.requests.get(name, 0) / sizes[name] for name in (CPU, MEMORY) if sizes.get(name))
 
 

@@ -16,7 +16,7 @@ from typing import Final
 
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.model.api.cluster_autoscaler import BackoffInfo, NodeGroupStatus
-from kschedx.model.api.node import JUST_FAILED
+from kschedx.model.api.node import SIMULATED_FAILURE_CONDITION
 from kschedx.model.api.optional import RESOURCE_SLICE
 from kschedx.model.cluster.clock import age_of
 from kschedx.model.cluster.needs import GIVE_UP_SECONDS
@@ -27,11 +27,11 @@ from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.node_groups import has_too_many_unready, zonal_name
 from kschedx.model.ecosystem.node_kinds import GPU_MODEL_LABELS
 from kschedx.model.snapshot.group_members import (
-    Members,
+    GroupMembers,
     group_members,
     membership_key,
-    target_of,
     total_maximum,
+    total_target_size,
 )
 from kschedx.replay.autoscalers.reasons import Reason, Why
 from kschedx.replay.autoscalers.scale_up import Obstacle, obstacle_in
@@ -66,10 +66,10 @@ class NodeGroup(Record, eq=False, dict=True):
     """
     unmanaged: bool = False
     """Whether the autoscaler's status shows that it does not manage this group."""
-    total: int | None = None
+    shared_maximum: int | None = None
     """The maximum size that all zones of the pool share; None if each has its own maximum."""
-    in_other_zones: int = 0
-    """The summed `size` of the pool's other groups. It is set only together with `total`."""
+    size_in_other_zones: int = 0
+    """The summed `size` of the pool's other groups. Set only together with `shared_maximum`."""
     starting: tuple[str, ...] = ()
     """The names of the group's nodes that have registered, but are still starting."""
 
@@ -88,7 +88,7 @@ class NodeGroup(Record, eq=False, dict=True):
     @property
     def size(self) -> int:
         """The number of nodes that the group has or is about to have."""
-        return max(target_of(self.statuses), len(self.nodes))
+        return max(total_target_size(self.statuses), len(self.nodes))
 
     @property
     def maximum(self) -> int:
@@ -97,18 +97,18 @@ class NodeGroup(Record, eq=False, dict=True):
     @cached_property
     def headroom(self) -> int:
         """The number of nodes that the autoscaler may still order."""
-        beyond_target = self.size - target_of(self.statuses)
+        beyond_target = self.size - total_target_size(self.statuses)
         room = sum(map(_room_in, self.statuses)) - beyond_target
-        if self.total is not None:
-            room = min(room, self.total - self.size - self.in_other_zones)
+        if self.shared_maximum is not None:
+            room = min(room, self.shared_maximum - self.size - self.size_in_other_zones)
         return max(room, 0)
 
     @property
-    def limit(self) -> dict[str, int | str]:
+    def limit_values(self) -> dict[str, int | str]:
         """The maximum size, as values for a `Reason`. "pool" is set if zones share the maximum."""
-        if self.total is None:
+        if self.shared_maximum is None:
             return {"maximum": self.maximum, "pool": ""}
-        return {"maximum": self.total, "pool": self.pool}
+        return {"maximum": self.shared_maximum, "pool": self.pool}
 
     @cached_property
     def zones(self) -> Counter[str]:
@@ -117,12 +117,12 @@ class NodeGroup(Record, eq=False, dict=True):
         counts = Counter({zone: len(self.nodes & names) for zone, names in nodes_by_zone.items()})
         return +counts  # drops the zones with a count of 0
 
-    def shares_room_with(self, other: "NodeGroup") -> bool:
+    def shares_maximum_with(self, other: "NodeGroup") -> bool:
         """Return whether new nodes of `other` count against this group's maximum size."""
-        return other is self or (self.total is not None and other.pool == self.pool)
+        return other is self or (self.shared_maximum is not None and other.pool == self.pool)
 
     @property
-    def missing(self) -> int:
+    def missing_nodes(self) -> int:
         """The number of nodes that the cloud is to provide, and that have not joined yet."""
         if not all(map(_is_safe_to_scale_up, self.statuses)):
             return 0
@@ -132,14 +132,14 @@ class NodeGroup(Record, eq=False, dict=True):
         return max(self.size - len(self.nodes) - long_unregistered, 0)
 
     @property
-    def in_progress(self) -> bool:
+    def is_scaling_up(self) -> bool:
         """Whether the autoscaler reports a scale-up of this group as in progress."""
         return any(map(_is_scaling_up, self.statuses))
 
     @property
-    def upcoming(self) -> int:
+    def upcoming_nodes(self) -> int:
         """The number of nodes that a scale-up in progress has ordered."""
-        return self.missing if self.in_progress else 0
+        return self.missing_nodes if self.is_scaling_up else 0
 
     @property
     def in_backoff(self) -> bool:
@@ -157,7 +157,7 @@ class NodeGroup(Record, eq=False, dict=True):
             return Reason(Why.UNHEALTHY)
         if self.in_backoff:
             return _backoff_reason(self.status.scale_up.backoff_info)
-        return Reason(Why.AT_MAXIMUM, self.limit)
+        return Reason(Why.AT_MAXIMUM, self.limit_values)
 
     @property
     def obstacle(self) -> Obstacle | None:
@@ -219,7 +219,7 @@ def node_groups(cluster: ClusterView) -> list[NodeGroup]:
     # If the nodes of a listed group were not found, they may be those of a group that seems to be
     # unlisted. No group can be called unmanaged then.
     all_listed_are_matched = status is not None and all(
-        members.nodes or not target_of(members.statuses) for members in all_members
+        members.nodes or not total_target_size(members.statuses) for members in all_members
     )
     group_count_by_pool = Counter(members.name for members in all_members)
     groups = []
@@ -247,7 +247,7 @@ def node_groups(cluster: ClusterView) -> list[NodeGroup]:
     return [_with_shared_maximum(group, shared_maxima.get(group.pool), groups) for group in groups]
 
 
-def _shared_maxima_by_pool(all_members: list[Members]) -> dict[str, int | None]:
+def _shared_maxima_by_pool(all_members: list[GroupMembers]) -> dict[str, int | None]:
     """Return for each pool with nodes the maximum size that its zones share, or else None."""
     maxima = {}
     for pool in {members.name for members in all_members if members.nodes}:
@@ -274,12 +274,16 @@ def _with_shared_maximum(
     if not maximum:
         return group
     siblings = (other for other in groups if other.pool == group.pool and other is not group)
-    return replace(group, total=maximum, in_other_zones=sum(other.size for other in siblings))
+    return replace(
+        group, shared_maximum=maximum, size_in_other_zones=sum(other.size for other in siblings)
+    )
 
 
 def _has_just_failed(view: NodeView) -> tuple[bool]:
     """Return whether a simulation has failed the node, so that no status shows it yet."""
-    return (any(condition is JUST_FAILED for condition in view.node.status.conditions),)
+    return (
+        any(condition is SIMULATED_FAILURE_CONDITION for condition in view.node.status.conditions),
+    )
 
 
 def _statuses_after_failure(

@@ -19,9 +19,9 @@ from kschedx.model.cluster.placement import RequiredNodeAffinity, is_zone_label,
 from kschedx.replay.autoscalers.cluster_autoscaler.empty_groups import why_unusable
 from kschedx.replay.autoscalers.cluster_autoscaler.groups import NodeGroup
 from kschedx.replay.autoscalers.cluster_autoscaler.packing import Packing
-from kschedx.replay.autoscalers.cluster_autoscaler.templates import Template, selected_keys
+from kschedx.replay.autoscalers.cluster_autoscaler.templates import Template, selected_label_keys
 from kschedx.replay.autoscalers.reasons import Reason, Why
-from kschedx.replay.autoscalers.rejection import first_cause, rejection
+from kschedx.replay.autoscalers.rejection import first_cause, scheduler_rejection
 from kschedx.replay.autoscalers.scale_up import GroupAnswer, Obstacle
 from kschedx.replay.engine.causes.placement import NodeAffinityMismatch, UntoleratedTaint
 from kschedx.replay.engine.plugin import CycleError
@@ -46,7 +46,7 @@ class NextNodes:
         first_rejection = rejections[0]
         if first_rejection and all(rejections):
             return _answer_if_all_reject(group, templates, pod, first_rejection)
-        if group.skip_reason and not group.upcoming:
+        if group.skip_reason and not group.upcoming_nodes:
             return _answer_if_skipped(group, group.skip_reason)
         if self._has_status and group.status is None:
             return GroupAnswer(group.name, Reason(Why.MAY_BE_UNMANAGED), decided=False)
@@ -57,7 +57,7 @@ class NextNodes:
     def _add_node_to_copy(self, template: Template) -> tuple[str, Packing]:
         """Return the name of a new node, and a copy of the cluster to which it has been added."""
         larger = self._packing.fork()
-        return larger.add(template), larger
+        return larger.add_node(template), larger
 
     def _rejection(self, template: Template, pod: Pod) -> Reason | None:
         """Return why a new node would reject the pod; None if the pod fits."""
@@ -72,18 +72,18 @@ class NextNodes:
                 first_verdict = verdicts[0]
                 if isinstance(first_verdict.causes[0], UntoleratedTaint | NodeAffinityMismatch):
                     return first_cause([first_verdict])
-        return rejection(pod, name, larger.cluster, self._scheduler)
+        return scheduler_rejection(pod, name, larger.cluster, self._scheduler)
 
     def _answer_without_template(self, group: NodeGroup, pod: Pod) -> GroupAnswer:
         """Return the answer of a group that has no Ready node to copy."""
-        if group.skip_reason and not group.in_progress:
+        if group.skip_reason and not group.is_scaling_up:
             return GroupAnswer(group.name, group.skip_reason)
         if why := why_unusable(group, pod, self._packing.cluster.snapshot):
             return GroupAnswer(group.name, why)
         if group.nodes:
             return GroupAnswer(group.name, Reason(Why.NO_READY_NODE), decided=False)
         if group.size:
-            state = Why.FIRST_NODES_STARTING if group.upcoming else Why.NODES_NOT_MATCHED
+            state = Why.FIRST_NODES_STARTING if group.upcoming_nodes else Why.NODES_NOT_MATCHED
             return GroupAnswer(group.name, Reason(state), decided=False)
         remedy = Reason(Why.DESCRIBE_NODE)
         return GroupAnswer(group.name, Reason(Why.NO_NODES), decided=False, remedy=remedy)
@@ -98,7 +98,7 @@ def _is_meant_for(pod: Pod, node: NodeView) -> bool:
     selector = {k: v for k, v in pod.spec.node_selector.items() if not is_zone_label(k)}
     if selector:
         return selector.items() <= node.labels.items()
-    if any(not is_zone_label(key) for key in selected_keys(pod)):
+    if any(not is_zone_label(key) for key in selected_label_keys(pod)):
         return RequiredNodeAffinity.of(pod).matches(node)
     return not untolerated_taints(node.node.spec.taints, pod.spec.tolerations)
 
@@ -137,9 +137,9 @@ def _answer_if_some_reject(
 def _answer_if_skipped(group: NodeGroup, reason: Reason) -> GroupAnswer:
     """Return the answer of a group that suits the pod, but that is skipped for `reason`."""
     is_full = group.obstacle is Obstacle.LIMIT
-    if is_full and group.missing:
+    if is_full and group.missing_nodes:
         # The group has ordered nodes that have not joined yet, and one may still take the pod.
-        why = Why.MAY_TAKE_STARTING.of(reason=reason, starting=group.missing)
+        why = Why.MAY_TAKE_STARTING.of(reason=reason, starting=group.missing_nodes)
         return GroupAnswer(group.name, why, decided=False)
     why = Why.SKIPPED_BUT_SUITS.of(reason=reason, size=group.size, maximum=group.maximum)
     return GroupAnswer(group.name, why, closeness=2 if is_full else 1, obstacle=group.obstacle)

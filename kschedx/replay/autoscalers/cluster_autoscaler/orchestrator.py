@@ -22,7 +22,10 @@ from kschedx.base.record import Record, cached_property
 from kschedx.base.work import extra_work_limit
 from kschedx.model.api.quantity import CPU, MEMORY
 from kschedx.model.cluster.views import ClusterView
-from kschedx.replay.autoscalers.cluster_autoscaler.binpacking import Option, estimate
+from kschedx.replay.autoscalers.cluster_autoscaler.binpacking import (
+    ScaleUpOption,
+    estimate_scale_up,
+)
 from kschedx.replay.autoscalers.cluster_autoscaler.groups import NodeGroup
 from kschedx.replay.autoscalers.cluster_autoscaler.packing import Packing
 from kschedx.replay.autoscalers.cluster_autoscaler.pods import EqualPods
@@ -43,33 +46,41 @@ class AutoscalerRun(Record, eq=False):
     """The result of replaying the autoscaler with one sequence of random choices."""
 
     packing: Packing
-    triggered: Mapping[str, NodeGroup]
+    grown_group_by_pod: Mapping[str, NodeGroup]
     """The group that was grown for a pod, by the pod's key."""
 
     @property
-    def counts(self) -> Counter[NodeGroup]:
+    def new_node_counts(self) -> Counter[NodeGroup]:
         """The number of new nodes of each group, including those of a scale-up in progress."""
-        return Counter(template.group for template in self.packing.added.values())
+        return Counter(template.group for template in self.packing.added_nodes.values())
 
     def fills(self, group: NodeGroup) -> bool:
         """Return whether the run leaves the group no room for another node."""
-        return _room_left(group, self.counts) <= 0
+        return _room_left(group, self.new_node_counts) <= 0
 
-    def groups_of(self, replicas: EqualPods) -> set[NodeGroup]:
+    def groups_hosting(self, replicas: EqualPods) -> set[NodeGroup]:
         """Return the groups whose new nodes take some of these pods."""
         names = (self.packing.placed.get(pod.key, "") for pod in replicas.pods)
-        return {self.packing.added[name].group for name in names if name in self.packing.added}
+        return {
+            self.packing.added_nodes[name].group
+            for name in names
+            if name in self.packing.added_nodes
+        }
 
     def groups_grown_for(self, replicas: EqualPods) -> set[NodeGroup]:
         """Return the groups that were grown for these pods, even if other pods got the nodes."""
-        return {self.triggered[pod.key] for pod in replicas.pods if pod.key in self.triggered}
+        return {
+            self.grown_group_by_pod[pod.key]
+            for pod in replicas.pods
+            if pod.key in self.grown_group_by_pod
+        }
 
 
 def _room_left(group: NodeGroup, new_nodes: Counter[NodeGroup]) -> int:
-    """Return how many more nodes a group may get. `new_nodes` is `AutoscalerRun.counts`."""
-    sharing_maximum = filter(group.shares_room_with, {group, *new_nodes})
+    """Return how many more nodes a group may get, given `AutoscalerRun.new_node_counts`."""
+    sharing_maximum = filter(group.shares_maximum_with, {group, *new_nodes})
     # `headroom` already allows for the upcoming nodes of a scale-up in progress.
-    ordered_in_run = sum(new_nodes[other] - other.upcoming for other in sharing_maximum)
+    ordered_in_run = sum(new_nodes[other] - other.upcoming_nodes for other in sharing_maximum)
     return group.headroom - ordered_in_run
 
 
@@ -95,7 +106,7 @@ class Orchestrator:
         self._start = Packing(cluster, scheduler)
         self._suitable_pods = cache(self._find_suitable_pods)
 
-    def orders(self) -> list[AutoscalerRun]:
+    def possible_scale_ups(self) -> list[AutoscalerRun]:
         """Return the possible results of scaling up, before any new node joins the cluster."""
 
         def replay(choose: Choose) -> AutoscalerRun:
@@ -103,7 +114,7 @@ class Orchestrator:
 
         return list(_for_each_choice(replay))
 
-    def ends(self, freed: frozenset[str]) -> list[AutoscalerRun]:
+    def possible_final_states(self, freed: frozenset[str]) -> list[AutoscalerRun]:
         """Return the possible final results, after the scheduler has filled the new nodes.
 
         The scheduler may give a new node to other pods than those for which it was ordered. The
@@ -121,10 +132,10 @@ class Orchestrator:
             run = self._scale_up(self._with_upcoming_nodes(), choose)
             triggered: dict[str, NodeGroup] = {}
             while True:
-                triggered |= run.triggered
+                triggered |= run.grown_group_by_pod
                 packing = self._fill_new_nodes(run, nodes_for_scheduler)
                 run = self._scale_up(packing.fork(), choose)
-                if not run.triggered:
+                if not run.grown_group_by_pod:
                     return AutoscalerRun(packing, triggered)
 
         return list(_for_each_choice(replay))
@@ -134,8 +145,8 @@ class Orchestrator:
     ) -> Packing:
         """Place the pods afresh, in the scheduler's order, on the run's nodes and existing ones."""
         packing = self._start.fork()
-        for template in run.packing.added.values():
-            packing.add(template)
+        for template in run.packing.added_nodes.values():
+            packing.add_node(template)
         packing.schedule(self._pods, existing_nodes)
         return packing
 
@@ -143,8 +154,8 @@ class Orchestrator:
         """Return the cluster with the nodes that scale-ups in progress have ordered."""
         packing = self._start.fork()
         for group, templates in self._templates.items():
-            for _ in range(min(group.upcoming, _MAX_NODES_PER_SCALE_UP)):
-                packing.add(templates[0])
+            for _ in range(min(group.upcoming_nodes, _MAX_NODES_PER_SCALE_UP)):
+                packing.add_node(templates[0])
         return packing
 
     def _scale_up(self, packing: Packing, choose: Choose) -> AutoscalerRun:
@@ -153,7 +164,7 @@ class Orchestrator:
         while True:
             # Pods that fit an existing or already ordered node trigger no scale-up.
             packing.schedule(self._pods, self._nodes_with_room)
-            new_nodes = AutoscalerRun(packing, {}).counts
+            new_nodes = AutoscalerRun(packing, {}).new_node_counts
             estimates = (self._estimate(packing, group, new_nodes) for group in self._templates)
             options = [(option.waste, option) for option in estimates if option is not None]
             if not options:
@@ -166,32 +177,34 @@ class Orchestrator:
 
     def _estimate(
         self, packing: Packing, group: NodeGroup, new_nodes: Counter[NodeGroup]
-    ) -> Option | None:
+    ) -> ScaleUpOption | None:
         """Return the scale-up of one group; None if the group may not grow or helps no pod."""
         limit = min(_room_left(group, new_nodes), _MAX_NODES_PER_SCALE_UP)
         if limit <= 0 or not group.headroom:
             return None
         first_template, *other_templates = self._templates[group]
-        pods = [replicas for replicas in self._suitable_pods(group) if packing.waiting(replicas)]
+        pods = [
+            replicas for replicas in self._suitable_pods(group) if packing.unplaced_pods(replicas)
+        ]
         # Rules that depend on other nodes, such as topology spread, have not been checked yet. The
         # estimate checks them on the first template, and this loop on the others.
-        if any(not replicas.is_local for replicas in pods):
+        if any(not replicas.has_node_local_rules for replicas in pods):
             for template in other_templates:
                 larger = packing.fork()
-                name = larger.add(template)
+                name = larger.add_node(template)
                 pods = [
                     replicas
                     for replicas in pods
-                    if replicas.is_local or _fits(replicas, name, larger)
+                    if replicas.has_node_local_rules or _fits(replicas, name, larger)
                 ]
-        return estimate(packing, first_template, pods, limit) if pods else None
+        return estimate_scale_up(packing, first_template, pods, limit) if pods else None
 
     def _find_suitable_pods(self, group: NodeGroup) -> list[EqualPods]:
         """Return the pods that pass the single-node filters on every template of the group."""
         nodes = [template.example for template in self._templates[group]]
         suitable = []
         for replicas in self._pods:
-            rules = self._start.first_rules(replicas)
+            rules = self._start.initial_rules(replicas)
             if rules is not None and not any(map(rules.rejected_by_node_alone, nodes)):
                 suitable.append(replicas)
         return suitable
@@ -205,7 +218,7 @@ class Orchestrator:
             nodes = self._cluster.nodes_with_free(
                 {name: requests.get(name, 0) for name in (CPU, MEMORY)}
             )
-            rules = self._start.first_rules(replicas) if nodes else None
+            rules = self._start.initial_rules(replicas) if nodes else None
             nodes_by_pods[replicas] = [
                 node.name for node in nodes if rules and not rules.rejected_by_node_alone(node)
             ]
@@ -214,7 +227,7 @@ class Orchestrator:
 
 def _fits(replicas: EqualPods, node: str, packing: Packing) -> bool:
     """Return whether the next unplaced pod of `replicas` fits the node."""
-    rules = packing.rules(packing.waiting(replicas)[0], replicas)
+    rules = packing.rules(packing.unplaced_pods(replicas)[0], replicas)
     return rules is not None and rules.fits(packing.node(node))
 
 

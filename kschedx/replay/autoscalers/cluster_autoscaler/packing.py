@@ -20,7 +20,7 @@ from typing import Self
 from kschedx.base.work import Units, charge_work
 from kschedx.model.api.meta import Object
 from kschedx.model.api.quantity import CPU, MEMORY
-from kschedx.model.cluster.new_nodes import drivers_objects
+from kschedx.model.cluster.new_nodes import copy_driver_objects
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.views import ClusterView
@@ -38,11 +38,11 @@ class Packing:
         self._cluster = cluster
         self._changed: dict[str, NodeView] = {}
         """New and changed nodes that are not in `_cluster` yet. Reading `cluster` merges them."""
-        self.added: dict[str, Template] = {}
+        self.added_nodes: dict[str, Template] = {}
         """The template of each added node, by the node's name."""
         self.placed: dict[str, str] = {}
         """The node of each placed pod, by the pod's key."""
-        self.first_rules = cache(
+        self.initial_rules = cache(
             lambda replicas: scheduler.rules_if_tried(replicas.pods[0], cluster)
         )
         """Returns the filter rules of `EqualPods` as they are before any node or pod is added."""
@@ -51,7 +51,7 @@ class Packing:
         """Return a copy that can be changed without affecting this packing."""
         other = copy.copy(self)
         other._changed = dict(self._changed)
-        other.added = dict(self.added)
+        other.added_nodes = dict(self.added_nodes)
         other.placed = dict(self.placed)
         charge_work(Units.CLUSTER_CHANGED)
         return other
@@ -64,9 +64,9 @@ class Packing:
             for name, view in self._changed.items():
                 if name not in self._cluster.nodes:
                     # A new node also needs the CSINode and ResourceSlices of the node it copies.
-                    original = self.added[name].like.name
+                    original = self.added_nodes[name].copied_node.name
                     objects.append(view.node)
-                    objects.extend(drivers_objects(name, original, self._cluster.snapshot))
+                    objects.extend(copy_driver_objects(name, original, self._cluster.snapshot))
             cluster = self._cluster.with_nodes(self._changed.values())
             if objects:
                 cluster = cluster.with_snapshot(cluster.snapshot.with_objects(objects))
@@ -77,23 +77,23 @@ class Packing:
     def node(self, name: str) -> NodeView:
         return self._changed.get(name) or self._cluster.nodes[name]
 
-    def add(self, template: Template) -> str:
+    def add_node(self, template: Template) -> str:
         """Add a new node that is made from `template`, and return its name."""
-        number = len(self.added) + 1
-        while (name := f"new-{number}") in self._cluster.nodes or name in self.added:
+        number = len(self.added_nodes) + 1
+        while (name := f"new-{number}") in self._cluster.nodes or name in self.added_nodes:
             number += 1
         self._changed[name] = template.new_node(name)
-        self.added[name] = template
+        self.added_nodes[name] = template
         return name
 
-    def waiting(self, replicas: EqualPods) -> list[PodView]:
+    def unplaced_pods(self, replicas: EqualPods) -> list[PodView]:
         """Return the pods of `replicas` that have not been placed yet."""
         return [pod for pod in replicas.pods if pod.key not in self.placed]
 
     def rules(self, pod: PodView, replicas: EqualPods) -> Rules | None:
         """Return the filter rules for one pod of `replicas`; None if it can get no node at all."""
-        if replicas.is_local:
-            return self.first_rules(replicas)
+        if replicas.has_node_local_rules:
+            return self.initial_rules(replicas)
         return self._scheduler.rules_if_tried(pod, self.cluster)
 
     def place(self, pod: PodView, replicas: EqualPods, names: deque[str]) -> bool:
@@ -119,7 +119,7 @@ class Packing:
     def place_all(self, replicas: EqualPods, names: Iterable[str]) -> None:
         """Put the unplaced pods of `replicas` on the named nodes, until a pod fits none."""
         candidates = deque(names)
-        for pod in self.waiting(replicas):
+        for pod in self.unplaced_pods(replicas):
             if not self.place(pod, replicas, candidates):
                 return
 
@@ -133,14 +133,14 @@ class Packing:
         while placed_before < len(self.placed):
             placed_before = len(self.placed)
             for replicas in pods:
-                self.place_all(replicas, (*self.added, *nodes[replicas]))
+                self.place_all(replicas, (*self.added_nodes, *nodes[replicas]))
             # That cannot help local pods, so they are tried only once.
-            pods = [replicas for replicas in pods if not replicas.is_local]
+            pods = [replicas for replicas in pods if not replicas.has_node_local_rules]
 
     def _bind(self, pod: PodView, replicas: EqualPods, node: NodeView) -> None:
         charge_work(Units.POD_DECIDED)
         self.placed[pod.key] = node.name
-        if replicas.is_local:
+        if replicas.has_node_local_rules:
             self._changed[node.name] = node.with_pod(pod)
         else:
             self._cluster = self._scheduler.bind(pod, self.cluster, node.name)

@@ -13,7 +13,7 @@ from collections.abc import Iterable
 
 from kschedx.base.durations import parse_nanoseconds
 from kschedx.base.record import Record
-from kschedx.model.api.cluster_autoscaler import SCALE_UP_DELAY
+from kschedx.model.api.cluster_autoscaler import SCALE_UP_DELAY_ANNOTATION
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.ownership import is_one_per_node
 from kschedx.model.cluster.pod_view import PodView
@@ -28,7 +28,7 @@ class EqualPods(Record, eq=False):
     """Waiting pods that the scheduler treats alike. Upstream: PodEquivalenceGroup."""
 
     pods: tuple[PodView, ...]
-    is_local: bool
+    has_node_local_rules: bool
     """Whether only the node itself decides if these pods fit it, and no other node does.
 
     Their filter rules can then be prepared once, and stay valid while nodes and pods are added.
@@ -46,9 +46,9 @@ def why_ignored(pod: Pod) -> Reason | None:
     return None
 
 
-def delay_of(pod: Pod) -> int:
+def scale_up_delay_of(pod: Pod) -> int:
     """Return the seconds by which the pod's annotation delays a scale-up; 0 if it sets none."""
-    if not (text := pod.metadata.annotations.get(SCALE_UP_DELAY)):
+    if not (text := pod.metadata.annotations.get(SCALE_UP_DELAY_ANNOTATION)):
         return 0
     return max((parse_nanoseconds(text) or 0) // 10**9, 0)
 

@@ -15,24 +15,24 @@ from collections.abc import Collection, Hashable, Iterator, Sequence
 from typing import Final
 
 from kschedx.base.record import Record, cached_property, replace
-from kschedx.model.api.cluster_autoscaler import DAEMON_POD
+from kschedx.model.api.cluster_autoscaler import DAEMON_POD_ANNOTATION
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU
 from kschedx.model.api.scheduling import PREEMPT_NEVER
 from kschedx.model.api.workloads.daemonset import DaemonSet
-from kschedx.model.cluster.daemon_pods import DaemonNodes, first_pods
+from kschedx.model.cluster.daemon_pods import DaemonNodeFilter, initial_pods_of_node
 from kschedx.model.cluster.new_nodes import clone_node, per_node_labels, permanent_taints
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.ownership import Owner, is_one_per_node, owner_of
 from kschedx.model.cluster.placement import HOSTNAME, ZONE, is_zone_label
 from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.pools import status_map
+from kschedx.model.cluster.pools import autoscaler_status_config_map
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.karpenter import INSTANCE_TYPE
-from kschedx.model.ecosystem.node_groups import OWN_LABEL, PROPOSED_GROUP
+from kschedx.model.ecosystem.node_groups import NODE_GROUP_LABEL, PROPOSED_GROUP_PREFIX
 from kschedx.model.ecosystem.node_kinds import GPU_MODEL_LABELS
-from kschedx.model.snapshot.config_maps import template_in
+from kschedx.model.snapshot.config_maps import read_node_template
 from kschedx.model.snapshot.group_members import with_group_label
 from kschedx.replay.autoscalers.cluster_autoscaler.groups import NodeGroup
 
@@ -43,13 +43,13 @@ class Template(Record, eq=False, dict=True):
     """One kind of node that a group may get."""
 
     group: NodeGroup
-    like: NodeView
+    copied_node: NodeView
     """The node that is copied, with its volume drivers and devices."""
     cluster: ClusterView
 
     @property
     def zone(self) -> str:
-        return self.group.zone or self.like.labels.get(ZONE, "")
+        return self.group.zone or self.copied_node.labels.get(ZONE, "")
 
     def new_node(self, name: str) -> NodeView:
         """Return a new node with the pods that it starts with."""
@@ -64,12 +64,12 @@ class Template(Record, eq=False, dict=True):
 
     @cached_property
     def _per_node_label_keys(self) -> tuple[str, ...]:
-        return per_node_labels(self.like.node, self.cluster.snapshot)
+        return per_node_labels(self.copied_node.node, self.cluster.snapshot)
 
     @cached_property
     def _node_to_copy(self) -> Node:
         """The node to copy, moved to this template's zone and labelled with its group."""
-        node = self.like.node
+        node = self.copied_node.node
         status = self.group.status
         old_zone = node.labels.get(ZONE, self.zone)
         if old_zone != self.zone:  # an empty group borrows a node from another zone of its pool
@@ -89,7 +89,9 @@ class Template(Record, eq=False, dict=True):
         These are the daemon pods that run on the copied node, and the pods of system-node-critical
         DaemonSets that should run there but do not.
         """
-        running = [pod for pod in self.like.pods if _is_daemon(pod.pod) and not pod.terminating]
+        running = [
+            pod for pod in self.copied_node.pods if _is_daemon(pod.pod) and not pod.terminating
+        ]
         running_owners = {owner_of(pod.pod.metadata) for pod in running}
         absent_critical_sets = (
             daemon_set
@@ -98,14 +100,16 @@ class Template(Record, eq=False, dict=True):
             if Owner.of(daemon_set) not in running_owners
         )
         lacks_critical_pod = any(
-            DaemonNodes.of(daemon_set).include(NodeView(self._node_to_copy))
+            DaemonNodeFilter.of(daemon_set).includes(NodeView(self._node_to_copy))
             for daemon_set in absent_critical_sets
         )
         if not lacks_critical_pod:
             return tuple(running)
         critical = (
             self.cluster.view(pod)
-            for pod in first_pods(clone_node(self._node_to_copy, "new"), self.like, self.cluster)
+            for pod in initial_pods_of_node(
+                clone_node(self._node_to_copy, "new"), self.copied_node, self.cluster
+            )
             if _is_critical_daemon_set_pod(pod) and owner_of(pod.metadata) not in running_owners
         )
         return (*running, *critical)
@@ -113,7 +117,7 @@ class Template(Record, eq=False, dict=True):
 
 def _is_daemon(pod: Pod) -> bool:
     """Return whether the autoscaler expects such a pod on every node of the group."""
-    return is_one_per_node(pod) or pod.metadata.annotations.get(DAEMON_POD) == "true"
+    return is_one_per_node(pod) or pod.metadata.annotations.get(DAEMON_POD_ANNOTATION) == "true"
 
 
 def _is_critical_daemon_set_pod(pod: Pod) -> bool:
@@ -126,7 +130,7 @@ def _is_critical_daemon_set_pod(pod: Pod) -> bool:
     return controller is not None and controller.kind != "Node"  # a Node owns its static pods
 
 
-def selected_keys(pod: Pod) -> Iterator[str]:
+def selected_label_keys(pod: Pod) -> Iterator[str]:
     """Yield the keys of the node labels that the pod requires."""
     yield from pod.spec.node_selector
     required = pod.spec.required_nodes
@@ -145,8 +149,12 @@ def templates_of(
     template is the smallest one in the zone with the fewest nodes, which clouds fill first.
     """
     # A group that a suggested fix would create has its template in the status ConfigMap.
-    config_map = status_map(cluster.snapshot) if group.name.startswith(PROPOSED_GROUP) else None
-    if config_map and (proposed := template_in(config_map.data, group.name)):
+    config_map = (
+        autoscaler_status_config_map(cluster.snapshot)
+        if group.name.startswith(PROPOSED_GROUP_PREFIX)
+        else None
+    )
+    if config_map and (proposed := read_node_template(config_map.data, group.name)):
         return [Template(group, NodeView(proposed, cluster.nodes[proposed.name].pods), cluster)]
 
     keys = tuple(sorted({*keys, INSTANCE_TYPE} - {HOSTNAME, ZONE}))
@@ -168,7 +176,11 @@ def templates_of(
         template_by_kind.setdefault(kind, template)
 
     def emptiest_zone_first(template: Template) -> tuple[int, str, int]:
-        return group.zones[template.zone], template.zone, template.like.allocatable.get(CPU, 0)
+        return (
+            group.zones[template.zone],
+            template.zone,
+            template.copied_node.allocatable.get(CPU, 0),
+        )
 
     return sorted(template_by_kind.values(), key=emptiest_zone_first)
 
@@ -182,7 +194,7 @@ def _ready_examples(group: NodeGroup, keys: tuple[str, ...]) -> list[NodeView]:
     for names in group.cluster.grouped(_kind_if_ready, keys).values():
         if names_in_group := group.nodes & names:
             examples.append(group.cluster.nodes[min(names_in_group)])
-    return sorted(examples, key=lambda view: (OWN_LABEL in view.labels, view.name))
+    return sorted(examples, key=lambda view: (NODE_GROUP_LABEL in view.labels, view.name))
 
 
 def _examples_before_simulation(group: NodeGroup) -> list[NodeView]:
@@ -206,7 +218,7 @@ def _kind_if_ready(keys: tuple[str, ...], view: NodeView) -> list[Hashable]:
     by such lists. The key must cover everything that `templates_of` reads of a node.
     """
     node = view.node
-    labels = tuple(map(view.labels.get, (ZONE, OWN_LABEL, *keys)))
+    labels = tuple(map(view.labels.get, (ZONE, NODE_GROUP_LABEL, *keys)))
     if node.readiness not in ("", "True") or node.spec.unschedulable:
         return []
     size = view.allocatable.get(CPU), _lacks_its_gpus(view)

@@ -14,9 +14,9 @@ from kschedx.model.api.karpenter import READY_CONDITIONS, NodePool
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.selectors import (
-    parse,
+    parse_label_selector,
 )
-from kschedx.model.cluster.clock import latest_time
+from kschedx.model.cluster.clock import calendar_at_latest_time
 from kschedx.model.cluster.disruption_marks import forbids_disruption
 from kschedx.model.ecosystem.eviction_marks import DO_NOT_DISRUPT
 from kschedx.model.ecosystem.karpenter import (
@@ -75,7 +75,7 @@ def is_reschedulable(pod: Pod, snapshot: Snapshot) -> bool:
         return _owned_by(pod, "StatefulSet")
     # A pod that cannot be evicted stays where it is.
     has_annotation = DO_NOT_DISRUPT in pod.metadata.annotations
-    if has_annotation and forbids_disruption(pod, latest_time(snapshot)):
+    if has_annotation and forbids_disruption(pod, calendar_at_latest_time(snapshot)):
         return False
     return not _eviction_is_blocked(pod, snapshot)
 
@@ -85,7 +85,8 @@ def _eviction_is_blocked(pod: Pod, snapshot: Snapshot) -> bool:
     budgets = [
         budget
         for budget in snapshot.all(PodDisruptionBudget).values()
-        if budget.namespace == pod.namespace and parse(budget.spec.selector).matches(pod.labels)
+        if budget.namespace == pod.namespace
+        and parse_label_selector(budget.spec.selector).matches(pod.labels)
     ]
     if len(budgets) > 1:  # the eviction API refuses a pod that has several budgets
         return True

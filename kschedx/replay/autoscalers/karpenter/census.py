@@ -20,7 +20,7 @@ _NodeMatches = tuple[str, list[str]]
 """The domain of a node, and the keys of its pods that a rule selects."""
 
 
-class Censuses:
+class TopologyCensus:
     """A cache of each rule's domains and matching pods, which is updated only for changed nodes."""
 
     def __init__(self) -> None:
@@ -30,7 +30,7 @@ class Censuses:
     def domains(self, rule: TopologyGroup, nodes: StateNodes) -> Collection[str]:
         """Return the domains, such as zones, of all nodes that count for the rule."""
         # Rules with the same topology key and node filter have the same domains.
-        key = rule.label, rule.filter.key
+        key = rule.topology_key, rule.filter.key
         if key not in self._domain_indexes:
             self._domain_indexes[key] = Grouping(partial(_domains_offered, rule))
         return self._domain_indexes[key].of(nodes.by_id)
@@ -58,14 +58,14 @@ def _domain_of(rule: TopologyGroup, state: StateNode) -> str | None:
     if node is None:  # only its NodeClaim exists so far
         return None
     # A node without a hostname label is identified by its name.
-    default = node.name if rule.label == HOSTNAME else None
-    domain = node.labels.get(rule.label, default)
-    return domain if rule.filter.counts(node.spec.taints, state.node_requirements) else None
+    default = node.name if rule.topology_key == HOSTNAME else None
+    domain = node.labels.get(rule.topology_key, default)
+    return domain if rule.filter.includes_node(node.spec.taints, state.node_requirements) else None
 
 
 def _domains_offered(rule: TopologyGroup, state: StateNode) -> list[str]:
     """Return the node's domain in a list; empty if the node does not count or is being deleted."""
-    if not state.node or rule.label not in state.node.labels or state.is_being_deleted:
+    if not state.node or rule.topology_key not in state.node.labels or state.is_being_deleted:
         return []
     domain = _domain_of(rule, state)
     return [] if domain is None else [domain]

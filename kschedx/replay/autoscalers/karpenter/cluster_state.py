@@ -44,17 +44,17 @@ class StateNodes(Record):
         """Return the nodes' provider IDs by group. `groups_of(node)` lists a node's groups."""
         return self.groupings[groups_of].of(self.by_id)
 
-    def by_name(self, ids: Iterable[str]) -> list[StateNode]:
+    def sorted_by_name(self, ids: Iterable[str]) -> list[StateNode]:
         """Return the nodes with these provider IDs, sorted by name."""
         return sorted(map(self.by_id.__getitem__, sorted(ids)), key=attrgetter("name"))
 
     @property
-    def starting(self) -> AbstractSet[str]:
+    def starting_ids(self) -> AbstractSet[str]:
         """The provider IDs of the nodes that are not initialized yet."""
         return self.grouped(_is_initialized).get(False, frozenset())
 
     @property
-    def being_deleted(self) -> AbstractSet[str]:
+    def deleting_ids(self) -> AbstractSet[str]:
         """The provider IDs of the nodes that are being deleted."""
         return self.grouped(_is_being_deleted).get(True, frozenset())
 

@@ -14,7 +14,7 @@ from kschedx.replay.autoscalers.karpenter.refusals import Clash, Clashes, Unknow
 from kschedx.replay.autoscalers.karpenter.requirements import KarpenterRequirement, Requirements
 
 
-def clash(node: Requirements, pod: Requirements) -> Clashes | None:
+def find_clashes(node: Requirements, pod: Requirements) -> Clashes | None:
     """Return the labels on which the node's and the pod's requirements conflict, or None."""
     clashes = sorted(
         (Clash(key, pod[key], node[key]) for key in _conflicting_keys(node, pod)), key=str
@@ -43,8 +43,10 @@ def _accepts_absence(requirement: KarpenterRequirement) -> bool:
     return requirement.operator in (NOT_IN, DOES_NOT_EXIST)
 
 
-def is_met(node: Requirements, pod: Requirements, well_known: Collection[str] = ()) -> bool:
-    """Return whether the node meets the pod's requirements, as `mismatch` judges it but faster."""
+def meets_requirements(
+    node: Requirements, pod: Requirements, well_known: Collection[str] = ()
+) -> bool:
+    """Return whether the node meets the pod's requirements, like `find_mismatch` but faster."""
     return _unknown_label(node, pod, well_known) is None and are_compatible(node, pod)
 
 
@@ -58,7 +60,7 @@ def _unknown_label(
     return None
 
 
-def mismatch(
+def find_mismatch(
     node: Requirements, pod: Requirements, well_known: Collection[str] = ()
 ) -> UnknownLabel | Clashes | None:
     """Return why the node's label requirements conflict with the pod's; None if they do not.
@@ -69,7 +71,7 @@ def mismatch(
     key = _unknown_label(node, pod, well_known)
     if key is not None:
         return UnknownLabel(key, _similar_label(node, key, well_known))
-    return clash(node, pod)
+    return find_clashes(node, pod)
 
 
 def _similar_label(node: Requirements, key: str, well_known: Collection[str]) -> str:

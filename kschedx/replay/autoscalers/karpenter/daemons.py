@@ -23,14 +23,17 @@ from kschedx.model.ecosystem.karpenter import well_known_labels
 from kschedx.model.snapshot.admission.defaults import default_requests_to_limits
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.autoscalers.karpenter import room
-from kschedx.replay.autoscalers.karpenter.compatibility import is_met
+from kschedx.replay.autoscalers.karpenter.compatibility import meets_requirements
 from kschedx.replay.autoscalers.karpenter.machines import (
     DaemonOverheadGroup,
     InstanceTypeFilter,
     ParsedInstanceType,
 )
-from kschedx.replay.autoscalers.karpenter.request import ANY_PREFERENCE, without_first_term
-from kschedx.replay.autoscalers.karpenter.requirements import Requirements, of_pod
+from kschedx.replay.autoscalers.karpenter.request import (
+    TOLERATE_PREFER_NO_SCHEDULE,
+    without_first_term,
+)
+from kschedx.replay.autoscalers.karpenter.requirements import Requirements, requirements_of_pod
 from kschedx.replay.autoscalers.karpenter.room import ResourceAmounts
 from kschedx.replay.autoscalers.karpenter.state import StateNode
 from kschedx.replay.autoscalers.karpenter.topology_group import untolerated_taints
@@ -47,7 +50,7 @@ class DaemonPods:
     def __init__(self, pods: Iterable[Pod]) -> None:
         self._pods = list(pods)
 
-    def groups(
+    def overhead_groups(
         self,
         node_pool: NodePool,
         requirements: Requirements,
@@ -62,8 +65,8 @@ class DaemonPods:
         well_known = well_known_labels(node_pool.provider)
 
         def types_for(pod: Pod) -> Collection[ParsedInstanceType]:
-            pod_requirements = of_pod(pod, preferences=False)
-            if not is_met(requirements, pod_requirements, well_known):
+            pod_requirements = requirements_of_pod(pod, preferences=False)
+            if not meets_requirements(requirements, pod_requirements, well_known):
                 return ()
             with_matching_labels, _ = type_filter.compatible_types(pod_requirements)
             return with_matching_labels
@@ -91,8 +94,8 @@ class DaemonPods:
         Karpenter treats those taints as obstacles, but they never keep a DaemonSet off a node.
         """
         pod = self._pods[index]
-        if ANY_PREFERENCE not in pod.spec.tolerations:
-            pod = pod.with_spec(tolerations=(*pod.spec.tolerations, ANY_PREFERENCE))
+        if TOLERATE_PREFER_NO_SCHEDULE not in pod.spec.tolerations:
+            pod = pod.with_spec(tolerations=(*pod.spec.tolerations, TOLERATE_PREFER_NO_SCHEDULE))
             self._pods[index] = pod
         return pod
 
@@ -121,16 +124,20 @@ class DaemonPods:
     def _requests(self) -> list[tuple[Pod, Requirements, ResourceAmounts]]:
         """Each pod with its label requirements and resource requests.
 
-        `groups` changes the pods, so this must be read only after `groups` has seen all NodePools.
+        `overhead_groups` changes the pods, so this must be read only after `overhead_groups` has
+        seen all NodePools.
         """
-        return [(pod, of_pod(pod, preferences=False), room.requests_of(pod)) for pod in self._pods]
+        return [
+            (pod, requirements_of_pod(pod, preferences=False), room.requests_of(pod))
+            for pod in self._pods
+        ]
 
     def overhead_on(self, node: StateNode) -> dict[str, int]:
         """Return the total requests of the DaemonSet pods that should run on the node."""
         expected_requests = []
         for pod, requirements, requests in self._requests:
             is_tolerated = not untolerated_taints(node.taints, pod.spec.tolerations)
-            if is_tolerated and is_met(node.requirements, requirements):
+            if is_tolerated and meets_requirements(node.requirements, requirements):
                 expected_requests.append(requests)
         return room.total(*expected_requests)
 

@@ -20,7 +20,7 @@ from kschedx.model.ecosystem.karpenter import INSTANCE_TYPE, NODE_POOL
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.autoscalers.karpenter import room
 from kschedx.replay.autoscalers.karpenter.cluster_state import StateNodes
-from kschedx.replay.autoscalers.karpenter.compatibility import are_compatible, is_met
+from kschedx.replay.autoscalers.karpenter.compatibility import are_compatible, meets_requirements
 from kschedx.replay.autoscalers.karpenter.daemons import DaemonPods
 from kschedx.replay.autoscalers.karpenter.host_ports import HostPortUsage
 from kschedx.replay.autoscalers.karpenter.machines import InstanceTypeFilter
@@ -42,11 +42,11 @@ from kschedx.replay.autoscalers.karpenter.volumes import (
 )
 
 
-class SharedByExisting(Record):
+class ExistingNodeContext(Record):
     """What all existing nodes of one provisioning pass share."""
 
     snapshot: Snapshot
-    market: InstanceTypeFilter
+    type_filter: InstanceTypeFilter
     daemon_pods: DaemonPods
     topology: Topology
     node_pools: Collection[str]
@@ -59,7 +59,7 @@ class ExistingNode:
     It does not check taints: `ExistingNodes.candidates` has done that before a pod is tried here.
     """
 
-    def __init__(self, source: StateNode, shared: SharedByExisting) -> None:
+    def __init__(self, source: StateNode, shared: ExistingNodeContext) -> None:
         self.source = source
         self.name = source.name
         self.taints = source.taints
@@ -77,7 +77,7 @@ class ExistingNode:
     @cached_property
     def _room(self) -> ResourceAmounts:
         """The free resources, minus the requests of DaemonSet pods that are not running yet."""
-        running_daemons = self.source.taken_by_daemons
+        running_daemons = self.source.daemon_requests
         still_to_come = {
             name: max(0, value - running_daemons.get(name, 0))
             for name, value in self._shared.daemon_pods.overhead_on(self.source).items()
@@ -104,7 +104,7 @@ class ExistingNode:
         labels = self.source.labels
         shared = self._shared
         pool = labels.get(NODE_POOL, "")
-        pool_types = shared.market.sold_to(pool) if pool in shared.node_pools else ()
+        pool_types = shared.type_filter.offered_to(pool) if pool in shared.node_pools else ()
         limits_of_type = (
             machine.volume_limits
             for machine in reversed(pool_types)
@@ -137,20 +137,22 @@ class ExistingNode:
         pod = request.pod
         if (
             not room.fits(request.needs, self._room)
-            or not is_met(self._requirements, request.requirements)
+            or not meets_requirements(self._requirements, request.requirements)
             or self._too_many_volumes(request)
-            or self._ports.conflict(pod)
+            or self._ports.conflicts_with(pod)
         ):
             return None
         with_pod = intersect_requirements(self._requirements, request.requirements.values())
         # The pod's volumes may allow several places, such as zones. The first that works is taken.
         for volume_option in request.volume_requirements:
-            if not is_met(with_pod, volume_option):
+            if not meets_requirements(with_pod, volume_option):
                 continue
             with_volumes = intersect_requirements(with_pod, volume_option.values())
             # `narrow` applies spread and affinity rules. It returns a refusal if one fails.
-            narrowed = self._topology.narrow(pod, self.taints, request.strict, with_volumes)
-            if isinstance(narrowed, dict) and is_met(with_volumes, narrowed):
+            narrowed = self._topology.narrow(
+                pod, self.taints, request.strict_requirements, with_volumes
+            )
+            if isinstance(narrowed, dict) and meets_requirements(with_volumes, narrowed):
                 return intersect_requirements(with_volumes, narrowed.values())
         return None
 
@@ -169,7 +171,7 @@ class ExistingNodes:
     An `ExistingNode` is created only when the node becomes a candidate for some pod.
     """
 
-    def __init__(self, nodes: StateNodes, shared: SharedByExisting) -> None:
+    def __init__(self, nodes: StateNodes, shared: ExistingNodeContext) -> None:
         self._nodes = nodes
         self._created = LazyDict[StateNode, ExistingNode](lambda node: ExistingNode(node, shared))
         self._candidate_cache: dict[Hashable, list[ExistingNode]] = {}

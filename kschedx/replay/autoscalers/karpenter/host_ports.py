@@ -60,7 +60,7 @@ class HostPortUsage:
         if ports:
             self._ports_by_pod[pod.key] = ports
 
-    def conflict(self, pod: Pod) -> bool:
+    def conflicts_with(self, pod: Pod) -> bool:
         """Return whether the pod needs a host port that another pod on the node uses."""
         for port in _host_ports_of(pod):
             for other_key, used_ports in self._ports_by_pod.items():

@@ -28,13 +28,13 @@ from kschedx.model.api.meta import Condition
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.selectors import NOT_IN
 from kschedx.model.cluster.clock import Calendar, age_of
-from kschedx.model.cluster.events import Reported, events_of, latest_event
+from kschedx.model.cluster.events import ReportedMessage, events_of, latest_event
 from kschedx.model.cluster.needs import GIVE_UP_SECONDS
 from kschedx.model.ecosystem.event_phrases import NO_CAPACITY, NO_TYPES, NOMINATED, Meaning
 from kschedx.model.ecosystem.karpenter import CAPACITY_TYPE, NODE_POOL, ON_DEMAND, SPOT
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.autoscalers.karpenter.planned import template_requirements
-from kschedx.replay.autoscalers.karpenter.requirements import anything
+from kschedx.replay.autoscalers.karpenter.requirements import any_value_requirement
 from kschedx.replay.autoscalers.reasons import Reason, Why
 
 _MIN_REFUSALS: Final = 2
@@ -71,7 +71,7 @@ class Launches(Record, dict=True):
         pools = self.snapshot.all(NodePool).items()
         return {name: shortage for name, pool in pools if (shortage := self._find_sold_out(pool))}
 
-    def _ongoing_refusals(self, pool: NodePool) -> tuple[Reported, ...]:
+    def _ongoing_refusals(self, pool: NodePool) -> tuple[ReportedMessage, ...]:
         """Return the cloud's refusals since the pool's last successful launch, newest first.
 
         The result is empty if there are too few of them, or if even the newest is old.
@@ -104,7 +104,9 @@ class Launches(Record, dict=True):
         """Return which capacity types the NodePool cannot get; None if it is not sold out."""
         if not (refusals := self._ongoing_refusals(pool)):
             return None
-        requirement = template_requirements(pool).get(CAPACITY_TYPE, anything(CAPACITY_TYPE))
+        requirement = template_requirements(pool).get(
+            CAPACITY_TYPE, any_value_requirement(CAPACITY_TYPE)
+        )
         allowed = tuple(filter(requirement.allows, (SPOT, ON_DEMAND)))
         # The refusals may concern only one pod's rare instance type. So a NodePool that is not
         # limited to spot is sold out only if Karpenter also reports that it has no offering left.
@@ -116,7 +118,7 @@ class Launches(Record, dict=True):
             (SPOT,) if only_spot_failed else allowed, len(refusals), _error_phrase(refusals[0])
         )
 
-    def _is_recent(self, event: Reported | None) -> bool:
+    def _is_recent(self, event: ReportedMessage | None) -> bool:
         return event is not None and (event.age(self._calendar) or 0) <= _MAX_EVENT_AGE_SECONDS
 
     @cached_property
@@ -188,7 +190,7 @@ class Launches(Record, dict=True):
         return event.nominee if event else ""
 
 
-def _error_phrase(refusal: Reported) -> str:
+def _error_phrase(refusal: ReportedMessage) -> str:
     phrase = refusal.phrase(Meaning.QUOTA) or refusal.phrase(Meaning.OUT_OF_STOCK)
     return phrase.text if phrase else ""
 

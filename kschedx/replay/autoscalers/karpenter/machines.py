@@ -22,7 +22,7 @@ from kschedx.model.api.quantity import MEMORY
 from kschedx.model.cluster.accounting import to_thousandths
 from kschedx.model.ecosystem.karpenter import (
     CAPACITY_TYPE,
-    CORE,
+    CORE_LABELS,
     HOSTNAME,
     INSTANCE_TYPE,
     INSTANCE_TYPE_LABELS,
@@ -31,14 +31,14 @@ from kschedx.model.ecosystem.karpenter import (
     ZONE,
 )
 from kschedx.replay.autoscalers.karpenter import room
-from kschedx.replay.autoscalers.karpenter.compatibility import are_compatible, is_met
+from kschedx.replay.autoscalers.karpenter.compatibility import are_compatible, meets_requirements
 from kschedx.replay.autoscalers.karpenter.host_ports import HostPortUsage
 from kschedx.replay.autoscalers.karpenter.refusals import NoInstanceType, PassedChecks
 from kschedx.replay.autoscalers.karpenter.request import PodToProvision
 from kschedx.replay.autoscalers.karpenter.requirements import (
     KarpenterRequirement,
     Requirements,
-    anything,
+    any_value_requirement,
     exact_requirement,
     intersect_requirements,
     requirements_from_selector,
@@ -47,7 +47,7 @@ from kschedx.replay.autoscalers.karpenter.room import ResourceAmounts
 
 UNPRICED: Final = math.inf
 """The price of an instance type that has no suitable offering. Such a type sorts last."""
-_OFFERING_LABELS: Final = CORE | {RESERVATION}
+_OFFERING_LABELS: Final = CORE_LABELS | {RESERVATION}
 """The labels that an offering may set even if a node's requirements do not mention them."""
 _MAX_CACHED_REQUIREMENTS: Final = 1024
 _ABSENT_LABELS: Final = {label: KarpenterRequirement(label) for label in INSTANCE_TYPE_LABELS}
@@ -62,16 +62,16 @@ class ParsedOffering(Record):
     available: bool
     reservation: str
     """The ID of the capacity reservation; empty if the offering is not reserved capacity."""
-    reserved: int
+    reservation_capacity: int
     """The number of instances that are still available in the capacity reservation."""
 
     @property
     def launchable(self) -> bool:
         """Whether an instance can be launched from this offering now."""
-        return self.available and (not self.reservation or self.reserved > 0)
+        return self.available and (not self.reservation or self.reservation_capacity > 0)
 
     def is_compatible(self, requirements: Requirements) -> bool:
-        return is_met(requirements, self.requirements, _OFFERING_LABELS)
+        return meets_requirements(requirements, self.requirements, _OFFERING_LABELS)
 
 
 class ParsedInstanceType(Record, eq=False):
@@ -91,7 +91,7 @@ class ParsedInstanceType(Record, eq=False):
     node_pools: tuple[str, ...]
     """The names of the NodePools that can use this instance type; empty means all."""
 
-    def is_sold_to(self, node_pool: str) -> bool:
+    def is_offered_to(self, node_pool: str) -> bool:
         return not self.node_pools or node_pool in self.node_pools
 
     def price(self, requirements: Requirements) -> float:
@@ -149,7 +149,7 @@ def _zone_requirement(item: api.InstanceType) -> KarpenterRequirement:
     If an offering has no zone, all zones are allowed.
     """
     zones = {offering.zone for offering in item.offerings}
-    return anything(ZONE) if "" in zones else exact_requirement(ZONE, *zones)
+    return any_value_requirement(ZONE) if "" in zones else exact_requirement(ZONE, *zones)
 
 
 def _without_huge_pages(allocatable: ResourceAmounts, capacity: ResourceAmounts) -> ResourceAmounts:
@@ -175,7 +175,7 @@ def _offering_requirements(zone: str, capacity_type: str, reservation: str) -> R
     """Return an offering's labels. Equal offerings share the result, so its `id` can be a key."""
     reservations = (reservation,) if reservation else ()  # no value: the label must be absent
     return {
-        ZONE: exact_requirement(ZONE, zone) if zone else anything(ZONE),
+        ZONE: exact_requirement(ZONE, zone) if zone else any_value_requirement(ZONE),
         CAPACITY_TYPE: exact_requirement(CAPACITY_TYPE, capacity_type),
         RESERVATION: exact_requirement(RESERVATION, *reservations),
     }
@@ -256,7 +256,7 @@ class DaemonOverheadGroup(Record):
         return cls(frozenset(machines), pods, needs, HostPortUsage(pods))
 
 
-class Load(Record):
+class NodeLoad(Record):
     """The DaemonSet overhead and pod requests that a planned node has to accommodate."""
 
     daemons: tuple[DaemonOverheadGroup, ...]
@@ -293,7 +293,7 @@ class InstanceTypeFilter:
         )
 
         # Cached versions of methods and functions.
-        self.sold_to = cache(self._find_sold_to)
+        self.offered_to = cache(self._find_sold_to)
         self.largest_capacity = lru_cache(_MAX_CACHED_REQUIREMENTS)(_largest_capacity)
         self._types_by_label = lru_cache(_MAX_CACHED_REQUIREMENTS)(self._group_by_label)
         self._types_meeting = lru_cache(_MAX_CACHED_REQUIREMENTS)(self._find_types_meeting)
@@ -304,7 +304,7 @@ class InstanceTypeFilter:
 
     def _find_sold_to(self, node_pool: str) -> tuple[ParsedInstanceType, ...]:
         """Return the instance types that are on offer to a NodePool, in the catalogue's order."""
-        return tuple(machine for machine in self._machines if machine.is_sold_to(node_pool))
+        return tuple(machine for machine in self._machines if machine.is_offered_to(node_pool))
 
     def _find_types_meeting(
         self, requirement: KarpenterRequirement
@@ -355,7 +355,7 @@ class InstanceTypeFilter:
         self,
         machines: frozenset[ParsedInstanceType],
         requirements: Requirements,
-        load: Load,
+        load: NodeLoad,
         *,
         relax_min_values: bool,
     ) -> tuple[frozenset[ParsedInstanceType], Mapping[str, int]] | NoInstanceType:
@@ -373,7 +373,9 @@ class InstanceTypeFilter:
         pod_needs: ResourceAmounts = load.request.needs if load.request is not None else {}
         needs = room.total(load.taken, pod_needs)
         # Instance types are ruled out if one of their DaemonSets uses a host port of the pod.
-        groups = [group for group in load.daemons if pod is None or not group.ports.conflict(pod)]
+        groups = [
+            group for group in load.daemons if pod is None or not group.ports.conflicts_with(pod)
+        ]
         with_labels, with_offering = self.compatible_types(requirements)
         compatible = self._intersection(machines, with_labels, with_offering)
         launchable = self._large_enough(compatible, groups, needs)

@@ -31,14 +31,17 @@ from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.autoscalers.karpenter import room
 from kschedx.replay.autoscalers.karpenter.compatibility import are_compatible
 from kschedx.replay.autoscalers.karpenter.machines import ParsedInstanceType, sort_by_price
-from kschedx.replay.autoscalers.karpenter.own_pools import label_terms, without_adjustable
-from kschedx.replay.autoscalers.karpenter.passes import passes
+from kschedx.replay.autoscalers.karpenter.own_pools import (
+    node_label_alternatives,
+    without_adjustable_labels,
+)
+from kschedx.replay.autoscalers.karpenter.passes import successive_passes
 from kschedx.replay.autoscalers.karpenter.planned import template_requirements
-from kschedx.replay.autoscalers.karpenter.provisioner import Plan, Provisioner, request_of
+from kschedx.replay.autoscalers.karpenter.provisioner import Plan, Provisioner, pod_to_provision
 from kschedx.replay.autoscalers.karpenter.requirements import AT_MOST, Requirements, requirement_of
 from kschedx.replay.autoscalers.karpenter.room import ResourceAmounts
 from kschedx.replay.autoscalers.karpenter.unknown_labels import unknown_labels
-from kschedx.replay.autoscalers.shortfalls import MoreValues, NodePoolShortfall
+from kschedx.replay.autoscalers.shortfalls import NodePoolShortfall, WidenedRequirement
 
 _MAX_OPTIONS: Final = 8
 """The most sets of additional label values that are tried."""
@@ -60,7 +63,7 @@ class _Growth(Record):
     """The total capacity of the nodes that the changed NodePool adds."""
 
 
-class NodePoolNeeds(Record):
+class NodePoolChangeSearch(Record):
     """The search for the smallest change of one NodePool that gets a workload its nodes."""
 
     node_pool: NodePool
@@ -119,12 +122,14 @@ class NodePoolNeeds(Record):
         """
         pod = self.pods[0]
         pool_requirements = template_requirements(self.node_pool)
-        request = request_of(pod, self.snapshot, self.provisioner.settings)
+        request = pod_to_provision(pod, self.snapshot, self.provisioner.settings)
         missing: dict[_LabelValues, None] = {}
         for machine in self._candidate_types(pool_requirements, request.needs):
             for offering in machine.offerings:
                 labels = {**machine.requirements, **offering.requirements}
-                suits_pod = any(are_compatible(labels, term) for term in label_terms(pod))
+                suits_pod = any(
+                    are_compatible(labels, term) for term in node_label_alternatives(pod)
+                )
                 suits_volumes = any(
                     are_compatible(labels, option) for option in request.volume_requirements
                 )
@@ -141,8 +146,8 @@ class NodePoolNeeds(Record):
         They are the large enough sizes of the families, such as m6i, that the NodePool allows now.
         Other families count only if no allowed type has the labels that the pod requires.
         """
-        type_filter = self.provisioner.market
-        on_offer = type_filter.sold_to(self.node_pool.name)
+        type_filter = self.provisioner.type_filter
+        on_offer = type_filter.offered_to(self.node_pool.name)
 
         def types_matching(requirements: Requirements) -> frozenset[ParsedInstanceType]:
             with_matching_labels, _ = type_filter.compatible_types(requirements)
@@ -155,8 +160,10 @@ class NodePoolNeeds(Record):
         }
         allowed = types_matching(type_requirements).intersection(on_offer)
         # The fix may change the zone, the capacity type and the size, but must keep the rest.
-        to_keep = without_adjustable(pool_requirements)
-        pod_terms = [without_adjustable(term) for term in label_terms(self.pods[0])]
+        to_keep = without_adjustable_labels(pool_requirements)
+        pod_terms = [
+            without_adjustable_labels(term) for term in node_label_alternatives(self.pods[0])
+        ]
         suitable = [(machine, term) for term in pod_terms for machine in types_matching(term)]
         if allowed and allowed.isdisjoint(machine for machine, _ in suitable):
             # The pod needs another family. Take those that are known to have the pod's labels.
@@ -179,7 +186,7 @@ class NodePoolNeeds(Record):
     def _may_add(self, values: _LabelValues) -> bool:
         """Return whether a fix may propose to allow these values."""
         # Spot or reserved capacity is proposed only for a pod that rules out on-demand.
-        pod_terms = label_terms(self.pods[0])
+        pod_terms = node_label_alternatives(self.pods[0])
         pod_capacity_types = [term[CAPACITY_TYPE] for term in pod_terms if CAPACITY_TYPE in term]
         excludes_on_demand = any(not wanted.allows(ON_DEMAND) for wanted in pod_capacity_types)
         added_capacity_type = dict(values).get(CAPACITY_TYPE, ON_DEMAND)
@@ -200,7 +207,7 @@ class NodePoolNeeds(Record):
             )
             if added and (new_values := _values_that_also_allow(requirement, added)) is not None:
                 requirements[index] = replace(requirement, values=new_values)
-                changes.append(MoreValues(index, requirement.key, added, new_values))
+                changes.append(WidenedRequirement(index, requirement.key, added, new_values))
         return _Widened(self.node_pool.with_requirements(*requirements), tuple(changes))
 
     # Limits
@@ -256,10 +263,10 @@ class NodePoolNeeds(Record):
         snapshot = self.snapshot.with_objects((node_pool,))
         served: set[str] = set()
         capacity: ResourceAmounts = {}
-        for plan in passes(self.plan, snapshot, self.plan(snapshot)):
+        for plan in successive_passes(self.plan, snapshot, self.plan(snapshot)):
             stop_if_out_of_work()
             served.update(pod.key for pods in plan.existing.values() for pod in pods)
-            for node in plan.new:
+            for node in plan.new_nodes:
                 served.update(pod.key for pod in node.pods)
                 if node.template.name == node_pool.name:
                     cheapest = sort_by_price(node.machines, node.requirements)[0]
@@ -271,7 +278,7 @@ class _Widened(Record):
     """A NodePool that allows more label values, and the changes to its requirements."""
 
     node_pool: NodePool
-    changes: tuple[MoreValues, ...]
+    changes: tuple[WidenedRequirement, ...]
 
 
 def _limits_with_room_for(

@@ -11,7 +11,7 @@ from kschedx.model.api.karpenter import NodePool
 from kschedx.model.api.node import PREFER_NO_SCHEDULE
 from kschedx.model.api.pod import Pod
 from kschedx.model.ecosystem.karpenter import ADJUSTABLE_LABELS, PROVIDERS, well_known_labels
-from kschedx.replay.autoscalers.karpenter.compatibility import is_met
+from kschedx.replay.autoscalers.karpenter.compatibility import meets_requirements
 from kschedx.replay.autoscalers.karpenter.planned import template_requirements
 from kschedx.replay.autoscalers.karpenter.requirements import (
     Requirements,
@@ -23,7 +23,7 @@ from kschedx.replay.autoscalers.karpenter.topology_group import untolerated_tain
 from kschedx.replay.autoscalers.scale_up import OwnPool
 
 
-def without_adjustable(requirements: Requirements) -> Requirements:
+def without_adjustable_labels(requirements: Requirements) -> Requirements:
     """Return the requirements without those on the zone, capacity type and instance size."""
     return {
         key: requirement
@@ -32,7 +32,7 @@ def without_adjustable(requirements: Requirements) -> Requirements:
     }
 
 
-def label_terms(pod: Pod) -> list[Requirements]:
+def node_label_alternatives(pod: Pod) -> list[Requirements]:
     """Return the pod's alternative sets of label requirements; a node must meet one of them.
 
     Each is one term of the pod's required node affinity, combined with its nodeSelector.
@@ -48,14 +48,14 @@ def label_terms(pod: Pod) -> list[Requirements]:
 
 def _is_selected(node_pool: NodePool, pod: Pod) -> bool:
     """Return whether the NodePool's labels may meet the pod's nodeSelector and node affinity."""
-    pool_requirements = without_adjustable(template_requirements(node_pool))
+    pool_requirements = without_adjustable_labels(template_requirements(node_pool))
     provider = PROVIDERS.get(node_pool.provider)
     # The provider may set labels that kschedx does not know. The prefix "" matches every label.
     unknown_prefixes = provider.unknown_labels if provider else ("",)
-    for term in label_terms(pod):
+    for term in node_label_alternatives(pod):
         maybe_supported = (key for key in term if key.startswith(unknown_prefixes))
         well_known = well_known_labels(node_pool.provider).union(maybe_supported)
-        if is_met(pool_requirements, without_adjustable(term), well_known):
+        if meets_requirements(pool_requirements, without_adjustable_labels(term), well_known):
             return True
     return False
 

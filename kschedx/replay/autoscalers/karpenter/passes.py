@@ -12,7 +12,7 @@ from itertools import count
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.autoscalers.karpenter.planned import node_of
+from kschedx.replay.autoscalers.karpenter.planned import launched_node
 from kschedx.replay.autoscalers.karpenter.provisioner import Plan
 from kschedx.replay.autoscalers.karpenter.refusals import (
     LimitReached,
@@ -21,15 +21,15 @@ from kschedx.replay.autoscalers.karpenter.refusals import (
 )
 
 
-def is_limited(reason: NodePoolRefusal) -> bool:
+def is_caused_by_limits(reason: NodePoolRefusal) -> bool:
     """Return whether a NodePool's `limits` are at least part of the reason why it adds no node."""
     if isinstance(reason, LimitReached):
         return True
-    # The field `left` is filled in only if the limits ruled out some instance types.
-    return isinstance(reason, NoInstanceType) and bool(reason.left)
+    # The field `unused_limits` is filled in only if the limits ruled out some instance types.
+    return isinstance(reason, NoInstanceType) and bool(reason.unused_limits)
 
 
-def passes(
+def successive_passes(
     make_plan: Callable[[Snapshot], Plan], snapshot: Snapshot, first: Plan
 ) -> Iterator[Plan]:
     """Yield `first`, the plan for `snapshot`, and then the plans of the passes that follow it.
@@ -44,8 +44,8 @@ def passes(
             return
         nodes: list[Node] = []
         bound_pods: list[Pod] = []
-        for planned_node in plan.new:
-            node = node_of(planned_node, f"planned-{next(node_numbers)}")
+        for planned_node in plan.new_nodes:
+            node = launched_node(planned_node, f"planned-{next(node_numbers)}")
             nodes.append(node)
             bound_pods += (pod.with_spec(node_name=node.name) for pod in planned_node.pods)
         snapshot = snapshot.with_objects([*nodes, *bound_pods])
@@ -54,9 +54,9 @@ def passes(
 
 def _next_pass_may_add_more(plan: Plan) -> bool:
     """Return whether some NodePool both planned a node and refused a pod because of its limits."""
-    grown_pools = {node.template.name for node in plan.new}
+    grown_pools = {node.template.name for node in plan.new_nodes}
     return any(
-        pool in grown_pools and is_limited(reason)
+        pool in grown_pools and is_caused_by_limits(reason)
         for refusals in plan.refused.values()
         for pool, reason in refusals.by_pool.items()
     )

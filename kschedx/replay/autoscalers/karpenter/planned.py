@@ -36,11 +36,11 @@ from kschedx.model.ecosystem.karpenter import (
     well_known_labels,
 )
 from kschedx.replay.autoscalers.karpenter import room
-from kschedx.replay.autoscalers.karpenter.compatibility import are_compatible, mismatch
+from kschedx.replay.autoscalers.karpenter.compatibility import are_compatible, find_mismatch
 from kschedx.replay.autoscalers.karpenter.machines import (
     DaemonOverheadGroup,
     InstanceTypeFilter,
-    Load,
+    NodeLoad,
     ParsedInstanceType,
     ParsedOffering,
     sort_by_price,
@@ -83,8 +83,8 @@ class Reservations:
         """The IDs of the reservations that each planned node holds, by its hostname."""
         for offering in _offerings_of(machines):
             if offering.reservation:
-                free = self._free.get(offering.reservation, offering.reserved)
-                self._free[offering.reservation] = min(free, offering.reserved)
+                free = self._free.get(offering.reservation, offering.reservation_capacity)
+                self._free[offering.reservation] = min(free, offering.reservation_capacity)
 
     def held_by(self, host: str) -> frozenset[str]:
         return self._held.get(host, frozenset())
@@ -109,7 +109,7 @@ class Reservations:
                 continue
             if not offering.reservation:
                 has_unreserved_offering = True
-            elif offering.reserved == 0:
+            elif offering.reservation_capacity == 0:
                 has_full_reservation = True
             else:
                 has_open_reservation = True
@@ -212,7 +212,7 @@ class SharedPassState(Record):
 
     topology: Topology
     reservations: Reservations
-    market: InstanceTypeFilter
+    type_filter: InstanceTypeFilter
 
 
 class PlannedNode:
@@ -274,7 +274,7 @@ class PlannedNode:
         machines = self._types_that_can_attach(request.volumes)
         if isinstance(machines, NodePoolRefusal):
             return machines
-        reason = mismatch(self.requirements, request.requirements, self.template.well_known)
+        reason = find_mismatch(self.requirements, request.requirements, self.template.well_known)
         if reason is not None:
             return Incompatible(reason)
         with_pod = intersect_requirements(self.requirements, request.requirements.values())
@@ -358,24 +358,24 @@ class PlannedNode:
 
         `with_pod` are the node's requirements, already narrowed by those of the pod.
         """
-        reason = mismatch(with_pod, volume_option, self.template.well_known)
+        reason = find_mismatch(with_pod, volume_option, self.template.well_known)
         if reason is not None:
             return Incompatible(reason, of_volumes=True)
         requirements = intersect_requirements(with_pod, volume_option.values())
 
         # Topology spread and pod affinity may narrow the requirements further, as to one zone.
         narrowed = self._shared.topology.narrow(
-            request.pod, self._taints, request.strict, requirements
+            request.pod, self._taints, request.strict_requirements, requirements
         )
         if isinstance(narrowed, NodePoolRefusal):
             return narrowed
-        reason = mismatch(requirements, narrowed, self.template.well_known)
+        reason = find_mismatch(requirements, narrowed, self.template.well_known)
         if reason is not None:
             return reason
         requirements = intersect_requirements(requirements, narrowed.values())
 
-        load = Load(self._daemons, self.needs, request)
-        choice = self._shared.market.choose(
+        load = NodeLoad(self._daemons, self.needs, request)
+        choice = self._shared.type_filter.choose(
             machines, requirements, load, relax_min_values=relax_min_values
         )
         if isinstance(choice, NodePoolRefusal):
@@ -413,7 +413,7 @@ def _volume_refusal(
     return TooManyVolumes()
 
 
-def node_of(planned: PlannedNode, name: str) -> Node:
+def launched_node(planned: PlannedNode, name: str) -> Node:
     """Return the Ready Node object that would result from a node that Karpenter plans.
 
     The cheapest of the possible instance types is used.

@@ -22,7 +22,7 @@ from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.autoscalers.catalogue import Catalogue, node_class_of
 from kschedx.replay.autoscalers.karpenter import upstream_messages as messages
 from kschedx.replay.autoscalers.karpenter.launches import Launches
-from kschedx.replay.autoscalers.karpenter.passes import is_limited
+from kschedx.replay.autoscalers.karpenter.passes import is_caused_by_limits
 from kschedx.replay.autoscalers.karpenter.planned import Template, template_requirements
 from kschedx.replay.autoscalers.karpenter.provisioner import Plan
 from kschedx.replay.autoscalers.karpenter.reasons import reason_of
@@ -72,14 +72,14 @@ class PoolAnswers(Record):
     """The answers of all NodePools for one pod that gets no node in the replay."""
 
     request: PodToProvision
-    planned: Plan
-    own: tuple[OwnPool, ...]
+    plan: Plan
+    own_pools: tuple[OwnPool, ...]
     """The NodePools that the pod is meant for, judging by their labels and taints."""
     snapshot: Snapshot
     catalogue: Catalogue
     """The known instance types. `catalogue.partial` names the NodePools that may have others."""
     launches: Launches
-    plan_if_free: Callable[[str], Plan]
+    plan_without_obstacles: Callable[[str], Plan]
     """Replays the pass as if the named NodePool were Ready, had no limits and were not sold out."""
 
     @property
@@ -88,11 +88,11 @@ class PoolAnswers(Record):
 
     def all(self) -> Iterator[GroupAnswer]:
         """Yield the answers of the NodePools that refuse the pod, then those of skipped ones."""
-        refusals = self.planned.refusals_of(self._pod)
-        own_pools = {pool.name: pool for pool in self.own}
-        for name in (*refusals, *self.planned.skipped):
+        refusals = self.plan.refusals_of(self._pod)
+        own_pools = {pool.name: pool for pool in self.own_pools}
+        for name in (*refusals, *self.plan.skipped):
             if name in refusals:
-                answer = self._answer_for_refusal(name, self.planned)
+                answer = self._answer_for_refusal(name, self.plan)
             else:
                 answer = self._answer_if_skipped(name)
             own_pool = own_pools.get(name)
@@ -108,31 +108,31 @@ class PoolAnswers(Record):
     @property
     def has_misleading_event(self) -> bool:
         """Whether Karpenter's event blames labels, size and offerings, although one is at fault."""
-        for name, refusal in self.planned.refusals_of(self._pod).items():
+        for name, refusal in self.plan.refusals_of(self._pod).items():
             if not isinstance(refusal, NoInstanceType):
                 continue
-            checks = refusal.tests
+            checks = refusal.passed_checks
             if checks.requirements_met or checks.fits or checks.has_offering:
                 continue
-            zones_unread = self._reason_if_zones_unread(refusal, self.planned.templates[name])
-            if not zones_unread and name not in self.catalogue.partial:
+            zones_unread = self._reason_if_zones_unread(refusal, self.plan.templates[name])
+            if not zones_unread and name not in self.catalogue.incomplete_pools:
                 return True
         return False
 
     def _obstacle(self, name: str) -> Obstacle | None:
         """Return what holds the NodePool back, whether or not it would take the pod otherwise."""
-        if self.planned.skipped.get(name) == messages.NOT_READY:
+        if self.plan.skipped.get(name) == messages.NOT_READY:
             return Obstacle.FAULT
         if sold_out := self.launches.sold_out.get(name):
             is_quota = obstacle_in(sold_out.error) is Obstacle.QUOTA
             return Obstacle.QUOTA if is_quota else Obstacle.NO_MACHINE
-        refusal = self.planned.refusals_of(self._pod).get(name)
-        return Obstacle.LIMIT if refusal is not None and is_limited(refusal) else None
+        refusal = self.plan.refusals_of(self._pod).get(name)
+        return Obstacle.LIMIT if refusal is not None and is_caused_by_limits(refusal) else None
 
     def _answer_with_obstacle(self, answer: GroupAnswer, obstacle: Obstacle) -> GroupAnswer:
         """Return an answer that blames the obstacle, if the pod would get a node without it."""
         name = answer.name
-        unhindered_plan = self.plan_if_free(name)
+        unhindered_plan = self.plan_without_obstacles(name)
         node = unhindered_plan.new_node_for(self._pod)
         if node is None or node.template.name != name:
             # Removing the obstacle would not help. Report the reason that would remain, except
@@ -168,10 +168,10 @@ class PoolAnswers(Record):
 
     def _answer_if_skipped(self, name: str) -> GroupAnswer:
         """Return the answer of a NodePool that Karpenter does not use for any pod."""
-        message = self.planned.skipped[name]
+        message = self.plan.skipped[name]
         node_pool = self.snapshot.all(NodePool)[name]
-        decided = not (name in self.catalogue.partial and message in _NO_TYPES_MESSAGES)
-        if labels := self.planned.too_few_values.get(name):
+        decided = not (name in self.catalogue.incomplete_pools and message in _NO_TYPES_MESSAGES)
+        if labels := self.plan.unmet_min_values.get(name):
             return GroupAnswer(name, Why.TOO_FEW_VALUES.of(keys=tuple(labels)), decided)
         if message == messages.OTHER_PROVIDER:
             return GroupAnswer(name, Why.OTHER_PROVIDER.of(group=node_pool.provider), decided=False)
@@ -227,7 +227,7 @@ class PoolAnswers(Record):
 
         Karpenter may know labels, zones or instance types that kschedx does not.
         """
-        may_have_other_types = template.name in self.catalogue.partial
+        may_have_other_types = template.name in self.catalogue.incomplete_pools
         if isinstance(refusal, Incompatible) and isinstance(refusal.reason, UnknownLabel):
             unknown_prefixes = PROVIDERS[template.node_pool.provider].unknown_labels
             # In a redacted snapshot, a pseudonym may hide that the label has such a prefix.

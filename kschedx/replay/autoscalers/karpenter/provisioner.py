@@ -32,10 +32,10 @@ from kschedx.model.ecosystem.karpenter import NODE_POOL
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.autoscalers.karpenter import candidates, room
 from kschedx.replay.autoscalers.karpenter import upstream_messages as messages
-from kschedx.replay.autoscalers.karpenter.census import Censuses
+from kschedx.replay.autoscalers.karpenter.census import TopologyCensus
 from kschedx.replay.autoscalers.karpenter.cluster_state import ClusterState, StateNodes
 from kschedx.replay.autoscalers.karpenter.daemons import daemon_pods_of
-from kschedx.replay.autoscalers.karpenter.existing import ExistingNodes, SharedByExisting
+from kschedx.replay.autoscalers.karpenter.existing import ExistingNodeContext, ExistingNodes
 from kschedx.replay.autoscalers.karpenter.machines import (
     InstanceTypeFilter,
     ParsedInstanceType,
@@ -58,7 +58,7 @@ from kschedx.replay.autoscalers.karpenter.refusals import (
     Postponed,
 )
 from kschedx.replay.autoscalers.karpenter.request import PodToProvision, relax, without_topology
-from kschedx.replay.autoscalers.karpenter.requirements import of_pod
+from kschedx.replay.autoscalers.karpenter.requirements import requirements_of_pod
 from kschedx.replay.autoscalers.karpenter.room import ResourceAmounts
 from kschedx.replay.autoscalers.karpenter.state import StateNode
 from kschedx.replay.autoscalers.karpenter.templates import Templates
@@ -105,15 +105,15 @@ class Plan(Record, dict=True):
     """The pending pods that fit on existing or starting nodes, by node name."""
     starting: tuple[StateNode, ...] = ()
     """The nodes and launched NodeClaims that are not initialized yet."""
-    new: tuple[PlannedNode, ...] = ()
+    new_nodes: tuple[PlannedNode, ...] = ()
     """The nodes that Karpenter would launch."""
     refused: Mapping[str, NodePoolRefusals] = field(default_factory=dict)
     """The reasons for each pod that was tried but gets no node, by "namespace/name"."""
     templates: Mapping[str, Template] = field(default_factory=dict)
     """The usable NodePools with the instance types that they allow, by name."""
-    left: Mapping[str, ResourceAmounts] = field(default_factory=dict)
+    unused_limits: Mapping[str, ResourceAmounts] = field(default_factory=dict)
     """The unused part of each NodePool's limits when the pass begins, by NodePool name."""
-    too_few_values: Mapping[str, Sequence[str]] = field(default_factory=dict)
+    unmet_min_values: Mapping[str, Sequence[str]] = field(default_factory=dict)
     """For each NodePool that is skipped for an unmet `minValues`, the labels concerned."""
 
     def new_node_for(self, pod: Pod) -> PlannedNode | None:
@@ -121,7 +121,7 @@ class Plan(Record, dict=True):
 
     @cached_property
     def _new_by_pod(self) -> Mapping[str, PlannedNode]:
-        return {pod.key: node for node in self.new for pod in node.pods}
+        return {pod.key: node for node in self.new_nodes for pod in node.pods}
 
     def refusals_of(self, pod: Pod) -> Mapping[str, NodePoolRefusal]:
         """Return why each NodePool adds no node for the pod, by NodePool name."""
@@ -137,10 +137,10 @@ class Provisioner:
         settings: KarpenterSettings = KarpenterSettings(),  # noqa: B008 - immutable
     ) -> None:
         self.settings = settings
-        self.market = InstanceTypeFilter(machines)
+        self.type_filter = InstanceTypeFilter(machines)
         self._state = ClusterState()
         self._state_without_pods = ClusterState()
-        self._censuses = Censuses()
+        self._censuses = TopologyCensus()
         self._input_without_pods = cached_for_last(self._make_input_without_pods)
         self._first_pass: tuple[Snapshot, Plan] | None = None
         self._templates = cached_for_recent(self._make_templates, _MAX_CACHED_TEMPLATES)
@@ -148,7 +148,9 @@ class Provisioner:
     def _make_templates(self, inputs: tuple[list[NodePool], list[Pod]]) -> Templates:
         node_pools, daemon_pods = inputs  # one argument, because it is the key of a cache
         relax_min_values = not self.settings.strict_min_values
-        return Templates(self.market, node_pools, daemon_pods, relax_min_values=relax_min_values)
+        return Templates(
+            self.type_filter, node_pools, daemon_pods, relax_min_values=relax_min_values
+        )
 
     def plan(
         self,
@@ -172,7 +174,7 @@ class Provisioner:
         not_considered: list[str] = []
         for pod in self._state.pods_without_node:
             if candidates.is_provisionable(pod):
-                error = messages.rejection(pod, snapshot)
+                error = messages.pod_validation_error(pod, snapshot)
                 if error:
                     rejected[pod.key] = error
                 else:
@@ -180,7 +182,7 @@ class Provisioner:
             elif not pod.terminal:
                 not_considered.append(pod.key)
         # The pods on nodes that are being deleted need a new place too.
-        for node in nodes.by_name(nodes.being_deleted):
+        for node in nodes.sorted_by_name(nodes.deleting_ids):
             waiting += (pod for pod in node.pods if candidates.is_reschedulable(pod, snapshot))
 
         all_pools = snapshot.all(NodePool).values()
@@ -202,18 +204,18 @@ class Provisioner:
         templates = self._templates((_without_limits(node_pools), daemon_pods_of(snapshot)))
         limits = _limits_left(node_pools, nodes)
         pass_input = _PassInput(snapshot, nodes, templates, waiting, limits, self._censuses)
-        run = _Pass(pass_input, self.market, self.settings)
+        run = _Pass(pass_input, self.type_filter, self.settings)
         refused = run.solve(waiting, on_progress)
         return replace(
             empty_plan,
             node_pools=tuple(template.name for template in templates.usable),
             skipped=skipped | templates.skipped,
-            too_few_values=templates.too_few_values,
+            unmet_min_values=templates.unmet_min_values,
             existing=run.existing.pods,
-            starting=tuple(nodes.by_name(nodes.starting)),
-            new=tuple(run.planned),
+            starting=tuple(nodes.sorted_by_name(nodes.starting_ids)),
+            new_nodes=tuple(run.planned),
             refused=refused,
-            left=pass_input.limits,
+            unused_limits=pass_input.limits,
             templates={template.name: template for template in templates.usable},
         )
 
@@ -224,12 +226,12 @@ class Provisioner:
         affinity rules. Those could only stand in its way, so a result of False is certain however
         the other pods are placed.
         """
-        if messages.rejection(pod, snapshot):
+        if messages.pod_validation_error(pod, snapshot):
             return False
         simplified_pod = without_topology(pod)
         pass_input = replace(self._input_without_pods(snapshot), waiting=[simplified_pod])
-        request = request_of(simplified_pod, snapshot, self.settings)
-        refusals = _Pass(pass_input, self.market, self.settings).try_pod(request)
+        request = pod_to_provision(simplified_pod, snapshot, self.settings)
+        refusals = _Pass(pass_input, self.type_filter, self.settings).try_pod(request)
         return refusals is None or _is_postponed(refusals)
 
     def _make_input_without_pods(self, snapshot: Snapshot) -> _PassInput:
@@ -237,7 +239,7 @@ class Provisioner:
         pools = snapshot.all(NodePool).values()
         node_pools = candidates.sort_node_pools(p for p in pools if not candidates.skip_reason(p))
         nodes = self._state_without_pods.nodes(snapshot, {})
-        starting = StateNodes({key: nodes.by_id[key] for key in nodes.starting})
+        starting = StateNodes({key: nodes.by_id[key] for key in nodes.starting_ids})
         templates = self._templates((_without_limits(node_pools), []))
         return _PassInput(snapshot, starting, templates, (), _limits_left(node_pools, nodes))
 
@@ -298,7 +300,7 @@ class _PassInput(Record):
     waiting: Sequence[Pod]
     limits: Mapping[str, ResourceAmounts]
     """The unused part of each NodePool's limits, by NodePool name."""
-    censuses: Censuses = field(default_factory=Censuses)
+    censuses: TopologyCensus = field(default_factory=TopologyCensus)
     """A cache of the existing pods and domains that topology rules count."""
 
 
@@ -326,7 +328,7 @@ class _Pass:
         reservations = Reservations(templates.with_reservations)
         self._shared = SharedPassState(self._topology, reservations, market)
         self._topology.register_hosts(pass_input.nodes.grouped(_hostname_keys))
-        shared = SharedByExisting(
+        shared = ExistingNodeContext(
             snapshot, market, templates.daemon_pods, self._topology, pass_input.limits.keys()
         )
         self.existing = ExistingNodes(pass_input.nodes, shared)
@@ -344,7 +346,7 @@ class _Pass:
 
         Pods that fail are retried as long as other pods succeed.
         """
-        requests = [request_of(pod, self._snapshot, self._settings) for pod in waiting]
+        requests = [pod_to_provision(pod, self._snapshot, self._settings) for pod in waiting]
         requests.sort(key=_largest_first)
         queue = deque(requests)
         length_when_pushed: dict[str, int] = {}
@@ -396,7 +398,7 @@ class _Pass:
         nodes = self.existing.candidates(request)
         charge_work(Units.POD_PROVISIONED + Units.NODE_OR_POD_PASSED * len(nodes))
         # A rejection can be remembered unless it may depend on where other pods are placed.
-        cacheable = not self._topology.concerns(request.pod)
+        cacheable = not self._topology.has_rules_for(request.pod)
         for existing in nodes:
             if cacheable and request.equivalence_key in existing.rejected_keys:
                 continue
@@ -438,7 +440,7 @@ class _Pass:
                 return None
             if isinstance(fit, NoInstanceType) and len(machines) < len(template.machines):
                 # The limits have ruled out some instance types, so they may be the real cause.
-                fit = replace(fit, left=self._limits[template.name])
+                fit = replace(fit, unused_limits=self._limits[template.name])
             reasons[template.name] = fit
             if isinstance(fit, Postponed):
                 break  # Karpenter waits for the reservation instead of using a later NodePool
@@ -459,7 +461,7 @@ class _Pass:
         node.add(request, fit)
         self.planned.append(node)
         name = node.template.name
-        used = self._shared.market.largest_capacity(node.machines)
+        used = self._shared.type_filter.largest_capacity(node.machines)
         self._limits[name] = room.subtract(self._limits[name], used)
 
     def _types_within_limits(
@@ -493,13 +495,13 @@ class _Pass:
         self.planned = kept
 
 
-def request_of(pod: Pod, snapshot: Snapshot, settings: KarpenterSettings) -> PodToProvision:
+def pod_to_provision(pod: Pod, snapshot: Snapshot, settings: KarpenterSettings) -> PodToProvision:
     """Compute a pod's requests and requirements, before any preference is relaxed."""
     return PodToProvision(
         pod,
         room.requests_of(pod),
-        of_pod(pod, preferences=settings.respect_preferences),
-        of_pod(pod, preferences=False),
+        requirements_of_pod(pod, preferences=settings.respect_preferences),
+        requirements_of_pod(pod, preferences=False),
         claims_by_driver(pod, snapshot),
         topology_alternatives(pod, snapshot) or ({},),
     )

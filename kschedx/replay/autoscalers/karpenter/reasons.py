@@ -18,7 +18,7 @@ from kschedx.model.api.selectors import EXISTS, NodeSelectorRequirement, show_re
 from kschedx.model.ecosystem.karpenter import CAPACITY_TYPE, ZONE
 from kschedx.replay.autoscalers.karpenter import room
 from kschedx.replay.autoscalers.karpenter import upstream_messages as messages
-from kschedx.replay.autoscalers.karpenter.compatibility import are_compatible, clash
+from kschedx.replay.autoscalers.karpenter.compatibility import are_compatible, find_clashes
 from kschedx.replay.autoscalers.karpenter.machines import ParsedInstanceType
 from kschedx.replay.autoscalers.karpenter.planned import Template
 from kschedx.replay.autoscalers.karpenter.refusals import (
@@ -60,7 +60,7 @@ def reason_of(
         case LimitReached(nodes=True):
             return Why.NODE_LIMIT.of(limit=str(limits[room.NODES]))
         case LimitReached():
-            return _exhausted_limit(refusal.left, limits, template.machines, Why.LIMIT)
+            return _exhausted_limit(refusal.unused_limits, limits, template.machines, Why.LIMIT)
         case NoDomain():
             return _no_domain_reason(refusal)
         case NoInstanceType():
@@ -142,8 +142,8 @@ def _no_instance_type_reason(
 
     The checks are: `minValues`, labels, offerings, host ports, the NodePool's limits, and size.
     """
-    if refusal.too_few_values:
-        return Why.TOO_FEW_VALUES.of(keys=refusal.too_few_values)
+    if refusal.unmet_min_values:
+        return Why.TOO_FEW_VALUES.of(keys=refusal.unmet_min_values)
     wanted = refusal.requirements
     with_labels = [
         instance_type
@@ -158,15 +158,17 @@ def _no_instance_type_reason(
     if not with_offering:
         return _missing_offering(wanted, with_labels)
     groups = [group for group in template.daemons if not group.machines.isdisjoint(with_offering)]
-    if all(group.ports.conflict(request.pod) for group in groups):
+    if all(group.ports.conflicts_with(request.pod) for group in groups):
         return Reason(Why.HOST_PORT)
     large_enough = [
         instance_type
         for instance_type in with_offering
         if room.fits(request.needs, instance_type.allocatable)
     ]
-    if refusal.left and large_enough:  # `left` is set only if the limits ruled out some types
-        return _exhausted_limit(refusal.left, limits, large_enough, Why.LIMIT_FOR_POD)
+    if (
+        refusal.unused_limits and large_enough
+    ):  # `left` is set only if the limits ruled out some types
+        return _exhausted_limit(refusal.unused_limits, limits, large_enough, Why.LIMIT_FOR_POD)
     return _too_large_reason(with_offering, template, request)
 
 
@@ -178,7 +180,10 @@ def _unmet_requirement(
     If some type meets each requirement, the reason is that no type meets them all.
     """
     for requirement in wanted:
-        if all(clash(machine.requirements, {requirement.key: requirement}) for machine in machines):
+        if all(
+            find_clashes(machine.requirements, {requirement.key: requirement})
+            for machine in machines
+        ):
             if requirement.key in (ZONE, CAPACITY_TYPE):
                 return _missing_offering({requirement.key: requirement}, machines)
             return Why.NO_TYPE_HAS.of(requirement=_format_requirement(requirement))

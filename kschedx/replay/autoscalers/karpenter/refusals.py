@@ -76,7 +76,7 @@ class LimitReached(NodePoolRefusal):
     """Every instance type would exceed the NodePool's limits, or its node limit is reached."""
 
     node_pool: str
-    left: ResourceAmounts
+    unused_limits: ResourceAmounts
     """The remaining amount of each resource that the NodePool limits."""
     nodes: bool = False
     """Whether it is the limit on the number of nodes that is reached."""
@@ -114,16 +114,16 @@ class PassedChecks(Record):
 class NoInstanceType(NodePoolRefusal):
     """No instance type passes all checks for requirements, resources and offerings."""
 
-    tests: PassedChecks
+    passed_checks: PassedChecks
     requirements: Requirements
     """The label requirements of the NodePool and the pod together."""
     needs: ResourceAmounts
     """The pod's resource requests, in thousandths."""
     daemons: tuple[Sequence[Pod], ...]
     """The DaemonSet pods of each group of instance types that was tried."""
-    too_few_values: tuple[str, ...] = ()
+    unmet_min_values: tuple[str, ...] = ()
     """Labels for which the NodePool's minValues is not met."""
-    left: ResourceAmounts = field(default_factory=dict)
+    unused_limits: ResourceAmounts = field(default_factory=dict)
     """The unused part of each NodePool limit, by resource.
 
     It is filled in only if the limits rule out some instance types.

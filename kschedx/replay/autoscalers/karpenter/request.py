@@ -16,7 +16,7 @@ from kschedx.base.record import Record, cached_property, replace
 from kschedx.model.api.node import PREFER_NO_SCHEDULE
 from kschedx.model.api.pod import Affinity, Pod, PodAffinity, Toleration
 from kschedx.model.cluster.pod_view import replica_key, spec_text
-from kschedx.replay.autoscalers.karpenter.requirements import Requirements, of_pod
+from kschedx.replay.autoscalers.karpenter.requirements import Requirements, requirements_of_pod
 from kschedx.replay.autoscalers.karpenter.room import ResourceAmounts
 
 
@@ -31,7 +31,7 @@ class PodToProvision(Record, dict=True):
     """The pod's resource requests, in thousandths."""
     requirements: Requirements
     """The pod's requirements on node labels, including its highest-weighted preference."""
-    strict: Requirements
+    strict_requirements: Requirements
     """The pod's requirements on node labels, without its preferences.
 
     Topology rules use these to decide which domains, such as zones, the pod can run in.
@@ -67,12 +67,12 @@ class PodToProvision(Record, dict=True):
         The requirements on node labels are computed again. If `preferences` is set, they include
         the preferred node affinity term with the highest weight.
         """
-        requirements = of_pod(pod, preferences=preferences)
-        strict = of_pod(pod, preferences=False)
-        return replace(self, pod=pod, requirements=requirements, strict=strict)
+        requirements = requirements_of_pod(pod, preferences=preferences)
+        strict = requirements_of_pod(pod, preferences=False)
+        return replace(self, pod=pod, requirements=requirements, strict_requirements=strict)
 
 
-ANY_PREFERENCE: Final = Toleration(operator="Exists", effect=PREFER_NO_SCHEDULE)
+TOLERATE_PREFER_NO_SCHEDULE: Final = Toleration(operator="Exists", effect=PREFER_NO_SCHEDULE)
 """A toleration for every PreferNoSchedule taint."""
 
 
@@ -94,8 +94,8 @@ def relax(pod: Pod, *, tolerate_preferences: bool) -> Pod | None:
             remaining[index] = remaining[-1]
             remaining.pop()
             return pod.with_spec(topology_spread_constraints=tuple(remaining))
-    if tolerate_preferences and ANY_PREFERENCE not in pod.spec.tolerations:
-        return pod.with_spec(tolerations=(*pod.spec.tolerations, ANY_PREFERENCE))
+    if tolerate_preferences and TOLERATE_PREFER_NO_SCHEDULE not in pod.spec.tolerations:
+        return pod.with_spec(tolerations=(*pod.spec.tolerations, TOLERATE_PREFER_NO_SCHEDULE))
     return None
 
 

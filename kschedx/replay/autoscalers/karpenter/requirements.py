@@ -146,7 +146,7 @@ def _normalize_values(key: str, values: Iterable[str]) -> frozenset[str]:
 
 
 @lru_cache
-def anything(key: str) -> KarpenterRequirement:
+def any_value_requirement(key: str) -> KarpenterRequirement:
     """Return a requirement that allows any value for the label."""
     return KarpenterRequirement(key, complement=True)
 
@@ -210,7 +210,7 @@ def requirements_from_labels(labels: Mapping[str, str]) -> dict[str, KarpenterRe
     )
 
 
-def of_pod(pod: Pod, *, preferences: bool) -> dict[str, KarpenterRequirement]:
+def requirements_of_pod(pod: Pod, *, preferences: bool) -> dict[str, KarpenterRequirement]:
     """Return a pod's requirements on node labels.
 
     They come from its `nodeSelector` and the first term of its required node affinity. If

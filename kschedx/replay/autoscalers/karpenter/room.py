@@ -74,7 +74,7 @@ requests_of: Final = cached_by_identity(_requests_of, 16384)
 
 def format_amount(resource: str, value: int) -> str:
     """Format an amount, given in thousandths, for display to users."""
-    return quantity.show(resource, quantity.from_thousandths(resource, value))
+    return quantity.show_amount(resource, quantity.from_thousandths(resource, value))
 
 
 def to_quantity(resource: str, value: int) -> str:

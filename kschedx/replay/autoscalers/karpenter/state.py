@@ -174,7 +174,7 @@ class StateNode:
         return self.free.get(CPU, 0)
 
     @cached_property
-    def taken_by_daemons(self) -> ResourceAmounts:
+    def daemon_requests(self) -> ResourceAmounts:
         """The total requests of the DaemonSet pods on the node."""
         return room.total(*(room.requests_of(pod) for pod in self.pods if _is_daemon_set_pod(pod)))
 

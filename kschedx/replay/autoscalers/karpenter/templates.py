@@ -18,7 +18,7 @@ from kschedx.replay.autoscalers.karpenter.daemons import DaemonPods
 from kschedx.replay.autoscalers.karpenter.machines import (
     DaemonOverheadGroup,
     InstanceTypeFilter,
-    Load,
+    NodeLoad,
 )
 from kschedx.replay.autoscalers.karpenter.planned import Template, template_requirements
 from kschedx.replay.autoscalers.karpenter.refusals import NodePoolRefusal
@@ -45,7 +45,7 @@ class Templates:
         """
         self.skipped: dict[str, str] = {}
         """Karpenter's message for each NodePool without a usable instance type, by its name."""
-        self.too_few_values: dict[str, Sequence[str]] = {}
+        self.unmet_min_values: dict[str, Sequence[str]] = {}
         """For each NodePool that is skipped for an unmet `minValues`, the labels concerned."""
         self.tolerate_preferences = any(
             taint.effect == PREFER_NO_SCHEDULE
@@ -53,12 +53,12 @@ class Templates:
             for taint in pool.spec.template.spec.taints
         )
         """Whether a pod that gets no node is retried with PreferNoSchedule taints tolerated."""
-        types_by_pool = {pool.name: type_filter.sold_to(pool.name) for pool in node_pools}
+        types_by_pool = {pool.name: type_filter.offered_to(pool.name) for pool in node_pools}
         self.domains = Domains(node_pools, types_by_pool)
         self.with_reservations = [
             machine
             for machine in type_filter.with_reservations
-            if any(map(machine.is_sold_to, types_by_pool))
+            if any(map(machine.is_offered_to, types_by_pool))
         ]
         """The instance types of these NodePools that have a capacity reservation."""
         self.daemon_pods = DaemonPods(daemon_pods)
@@ -69,7 +69,7 @@ class Templates:
 
     def _make_template(self, node_pool: NodePool) -> Template | None:
         """Return the NodePool's template, or record why it is skipped and return None."""
-        machines = self._type_filter.sold_to(node_pool.name)
+        machines = self._type_filter.offered_to(node_pool.name)
         if not machines:
             self.skipped[node_pool.name] = messages.NO_INSTANCE_TYPES
             return None
@@ -79,16 +79,18 @@ class Templates:
         choice = self._type_filter.choose(
             without_daemons.machines,
             requirements,
-            Load((without_daemons,), {}),
+            NodeLoad((without_daemons,), {}),
             relax_min_values=self._relax_min_values,
         )
         if isinstance(choice, NodePoolRefusal):
             self.skipped[node_pool.name] = messages.ALL_TYPES_FILTERED_OUT
-            if choice.too_few_values:
-                self.too_few_values[node_pool.name] = choice.too_few_values
+            if choice.unmet_min_values:
+                self.unmet_min_values[node_pool.name] = choice.unmet_min_values
             return None
         allowed_types, _ = choice
         # The order of the types can affect which DaemonSets they get: see `DaemonPods`.
         in_order = [machine for machine in machines if machine in allowed_types]
-        daemons = self.daemon_pods.groups(node_pool, requirements, in_order, self._type_filter)
+        daemons = self.daemon_pods.overhead_groups(
+            node_pool, requirements, in_order, self._type_filter
+        )
         return Template(node_pool, requirements, allowed_types, daemons)

@@ -21,17 +21,17 @@ from kschedx.model.api.karpenter import NodePool
 from kschedx.model.api.meta import LabelSelector, LabelSelectorRequirement
 from kschedx.model.api.node import Taint
 from kschedx.model.api.pod import Pod, PodAffinityTerm, TopologySpreadConstraint
-from kschedx.model.api.selectors import IN, parse
+from kschedx.model.api.selectors import IN, parse_label_selector
 from kschedx.model.cluster.pod_view import replica_key
 from kschedx.model.ecosystem.karpenter import HOSTNAME
-from kschedx.replay.autoscalers.karpenter.census import Censuses
+from kschedx.replay.autoscalers.karpenter.census import TopologyCensus
 from kschedx.replay.autoscalers.karpenter.cluster_state import StateNodes
 from kschedx.replay.autoscalers.karpenter.machines import ParsedInstanceType
 from kschedx.replay.autoscalers.karpenter.refusals import NoDomain
 from kschedx.replay.autoscalers.karpenter.requirements import (
     KarpenterRequirement,
     Requirements,
-    anything,
+    any_value_requirement,
     intersect_requirements,
     requirements_from_labels,
     requirements_from_selector,
@@ -53,7 +53,7 @@ class Topology:
     def __init__(  # noqa: PLR0913 - one is an option
         self,
         domains: Domains,
-        censuses: Censuses,
+        censuses: TopologyCensus,
         nodes: StateNodes,
         waiting: Collection[Pod],
         namespaces: Mapping[str, Namespace],
@@ -86,7 +86,7 @@ class Topology:
         repelling_ids: set[str] = set()
         for namespace in (None, *self._waiting_namespaces):
             repelling_ids.update(ids_by_namespace.get(namespace, ()))
-        for state in nodes.by_name(repelling_ids):
+        for state in nodes.sorted_by_name(repelling_ids):
             for pod in state.pods:
                 if pod.spec.affinity and state.node and pod.key not in self._waiting_keys:
                     self._add_inverse_anti_affinity(pod, state.node.labels)
@@ -107,7 +107,7 @@ class Topology:
             self._rules_by_replica_key[key] = sorted(rules, key=attrgetter("number"))
         self._rules.by_owner[pod.key] = self._rules_by_replica_key[key]
 
-    def concerns(self, pod: Pod) -> bool:
+    def has_rules_for(self, pod: Pod) -> bool:
         """Return whether a topology spread, pod affinity or anti-affinity rule applies to the pod.
 
         If one does, a node that rejects the pod now may accept it after other pods are placed.
@@ -130,11 +130,17 @@ class Topology:
         """
         allowed_by_rules: list[KarpenterRequirement] = []
         for rule in self._rules_to_satisfy(pod, taints, node_requirements):
-            pod_domains = pod_requirements.get(rule.label) or anything(rule.label)
-            node_domains = node_requirements.get(rule.label) or anything(rule.label)
+            pod_domains = pod_requirements.get(rule.topology_key) or any_value_requirement(
+                rule.topology_key
+            )
+            node_domains = node_requirements.get(rule.topology_key) or any_value_requirement(
+                rule.topology_key
+            )
             domains = rule.allowed_domains(pod, pod_domains, node_domains)
             if not domains.values:
-                return NoDomain(rule.kind, rule.label, dict(rule.counts), pod_domains, node_domains)
+                return NoDomain(
+                    rule.kind, rule.topology_key, dict(rule.counts), pod_domains, node_domains
+                )
             allowed_by_rules.append(domains)
         return intersect_requirements(node_requirements, allowed_by_rules)
 
@@ -144,16 +150,18 @@ class Topology:
         `taints` and `requirements` are those of the node on which the pod is placed.
         """
         for rule in self._rules.in_namespace[pod.namespace]:
-            if not rule.counts_on(pod, taints, requirements):
+            if not rule.counts_pod_on(pod, taints, requirements):
                 continue
-            domains = requirements.get(rule.label, anything(rule.label))
+            domains = requirements.get(rule.topology_key, any_value_requirement(rule.topology_key))
             # A planned node may still end up in several domains. Anti-affinity then blocks them
             # all, while the other rules count the pod only if its domain is certain.
             has_one_domain = len(domains.values) == 1 and not domains.complement
             if rule.kind == ANTI_AFFINITY or has_one_domain:
                 rule.record(domains.values)
         for rule in self._inverse_anti_affinities.by_owner.get(pod.key, ()):
-            rule.record(requirements.get(rule.label, anything(rule.label)).values)
+            rule.record(
+                requirements.get(rule.topology_key, any_value_requirement(rule.topology_key)).values
+            )
 
     def register_hosts(self, hosts: Collection[str]) -> None:
         """Add these hostnames as domains to the rules that keep track of empty hosts."""
@@ -170,7 +178,7 @@ class Topology:
                 self._count_existing_pods(rule)
             yield rule
         for rule in self._inverse_anti_affinities.in_namespace[pod.namespace]:
-            if rule.counts_on(pod, taints, node_requirements):
+            if rule.counts_pod_on(pod, taints, node_requirements):
                 yield rule
 
     def _make_rules(self, pod: Pod) -> Iterator[TopologyGroup]:
@@ -204,7 +212,7 @@ class Topology:
             selector = LabelSelector(
                 selector.match_labels, selector.match_expressions + same_label_values
             )
-        return self._domains.register_with(
+        return self._domains.add_domains_to(
             pod,
             TopologyGroup(
                 SPREAD,
@@ -218,7 +226,7 @@ class Topology:
         )
 
     def _make_affinity_rule(self, pod: Pod, kind: str, term: PodAffinityTerm) -> TopologyGroup:
-        return self._domains.register_with(
+        return self._domains.add_domains_to(
             pod,
             TopologyGroup(
                 kind, term.topology_key, self._namespaces_of(pod, term), term.label_selector
@@ -229,7 +237,7 @@ class Topology:
         """Return the namespaces in which an affinity term of the pod looks for other pods."""
         if term.namespace_selector is None:
             return frozenset(term.namespaces or (pod.namespace,))
-        selector = parse(term.namespace_selector)
+        selector = parse_label_selector(term.namespace_selector)
         selected = (
             name
             for name, item in self._namespaces.items()
@@ -248,8 +256,8 @@ class Topology:
             rule = self._inverse_anti_affinities.get_or_add(
                 self._make_affinity_rule(pod, ANTI_AFFINITY, term)
             )
-            if rule.label in node_labels:
-                rule.record((node_labels[rule.label],))
+            if rule.topology_key in node_labels:
+                rule.record((node_labels[rule.topology_key],))
             rules_of_pod = self._inverse_anti_affinities.by_owner.setdefault(pod.key, [])
             if rule not in rules_of_pod:
                 rules_of_pod.append(rule)
@@ -288,7 +296,7 @@ class _Rules:
         if stored is rule:
             rule.is_counted = is_counted
             rule.number = len(self._by_identity)
-            if rule.label == HOSTNAME and rule.lists_empty_domains:
+            if rule.topology_key == HOSTNAME and rule.lists_empty_domains:
                 self.tracking_hosts.append(rule)
             for namespace in rule.namespaces:
                 self.in_namespace[namespace].append(rule)
@@ -345,14 +353,14 @@ class Domains:
                 _add_pool_taints(taints_by_domain, domain, node_pool.spec.template.spec.taints)
         return taints_by_domain
 
-    def register_with(self, pod: Pod, rule: TopologyGroup) -> TopologyGroup:
+    def add_domains_to(self, pod: Pod, rule: TopologyGroup) -> TopologyGroup:
         """Add the domains where NodePools can create nodes, such as zones, to `rule`.
 
         If the rule has `nodeTaintsPolicy: Honor`, a domain is added only if the pod tolerates the
         taints of at least one NodePool there.
         """
-        for domain, taints_of_pools in self._taints_by_domain(rule.label).items():
-            if rule.filter.taints != HONOR or any(
+        for domain, taints_of_pools in self._taints_by_domain(rule.topology_key).items():
+            if rule.filter.taints_policy != HONOR or any(
                 not untolerated_taints(taints, pod.spec.tolerations) for taints in taints_of_pools
             ):
                 rule.register((domain,))

@@ -22,10 +22,10 @@ from kschedx.base.record import Record
 from kschedx.model.api.meta import LabelSelector
 from kschedx.model.api.node import Taint
 from kschedx.model.api.pod import Pod, Toleration, TopologySpreadConstraint
-from kschedx.model.api.selectors import NOTHING, Selector, SelectorError, parse
+from kschedx.model.api.selectors import NOTHING, Selector, SelectorError, parse_label_selector
 from kschedx.model.cluster.placement import is_tolerated
 from kschedx.model.ecosystem.karpenter import HOSTNAME
-from kschedx.replay.autoscalers.karpenter.compatibility import is_met
+from kschedx.replay.autoscalers.karpenter.compatibility import meets_requirements
 from kschedx.replay.autoscalers.karpenter.requirements import (
     KarpenterRequirement,
     Requirements,
@@ -54,24 +54,24 @@ class TopologyNodeFilter(Record):
     terms: tuple[Requirements, ...] = ()
     """The pod's node affinity terms, each with its nodeSelector. A node must meet one of them."""
     tolerations: tuple[Toleration, ...] = ()
-    taints: str = IGNORE
+    taints_policy: str = IGNORE
     """The constraint's nodeTaintsPolicy: Honor or Ignore."""
-    affinity: str = IGNORE
+    affinity_policy: str = IGNORE
     """The constraint's nodeAffinityPolicy: Honor or Ignore."""
 
-    def counts(self, taints: Sequence[Taint], requirements: Requirements) -> bool:
+    def includes_node(self, taints: Sequence[Taint], requirements: Requirements) -> bool:
         """Return whether a node with these taints and label requirements counts."""
-        if self.taints == HONOR and untolerated_taints(taints, self.tolerations):
+        if self.taints_policy == HONOR and untolerated_taints(taints, self.tolerations):
             return False
-        if self.affinity == IGNORE or not self.terms:
+        if self.affinity_policy == IGNORE or not self.terms:
             return True
-        return any(is_met(requirements, term) for term in self.terms)
+        return any(meets_requirements(requirements, term) for term in self.terms)
 
     @property
     def key(self) -> Hashable:
         """An exact key: unlike with `identity`, filters with equal keys count the same nodes."""
         terms = tuple(frozenset(term.values()) for term in self.terms)
-        return terms, self.tolerations, self.taints, self.affinity
+        return terms, self.tolerations, self.taints_policy, self.affinity_policy
 
     def identity(self) -> Hashable:
         """Return a key that is equal for two node filters if Karpenter treats them as identical.
@@ -80,8 +80,8 @@ class TopologyNodeFilter(Record):
         in (b)". Also, two identical node affinity terms or tolerations cancel each other out.
         """
         return (
-            self.taints,
-            self.affinity,
+            self.taints_policy,
+            self.affinity_policy,
             _with_odd_count(frozenset(term) for term in self.terms),
             _with_odd_count(self.tolerations),
         )
@@ -123,7 +123,7 @@ class TopologyGroup:
 
     kind: str
     """SPREAD, AFFINITY or ANTI_AFFINITY."""
-    label: str
+    topology_key: str
     """The topology key, such as "topology.kubernetes.io/zone"."""
     namespaces: frozenset[str]
     raw_selector: LabelSelector | None
@@ -132,7 +132,7 @@ class TopologyGroup:
     min_domains: int | None = None
     counts: dict[str, int] = field(default_factory=dict)
     """The number of matching pods in each topology domain."""
-    empty: set[str] = field(default_factory=set)
+    empty_domains: set[str] = field(default_factory=set)
     """The known domains that have no matching pod."""
     is_counted: bool = True
     """Whether the pods on existing nodes have been counted. That is put off until needed."""
@@ -143,7 +143,7 @@ class TopologyGroup:
 
     def __post_init__(self) -> None:
         try:
-            self.selector = parse(self.raw_selector)
+            self.selector = parse_label_selector(self.raw_selector)
         except SelectorError:
             self.selector = NOTHING
 
@@ -161,7 +161,7 @@ class TopologyGroup:
         filter_key = self.filter.identity()
         return (
             self.kind,
-            self.label,
+            self.topology_key,
             self.namespaces,
             self.max_skew,
             filter_key,
@@ -172,9 +172,9 @@ class TopologyGroup:
     def selects(self, pod: Pod) -> bool:
         return pod.namespace in self.namespaces and self.selector.matches(pod.labels)
 
-    def counts_on(self, pod: Pod, taints: Sequence[Taint], requirements: Requirements) -> bool:
+    def counts_pod_on(self, pod: Pod, taints: Sequence[Taint], requirements: Requirements) -> bool:
         """Return whether the rule counts the pod on a node with these taints and requirements."""
-        return self.selects(pod) and self.filter.counts(taints, requirements)
+        return self.selects(pod) and self.filter.includes_node(taints, requirements)
 
     @property
     def lists_empty_domains(self) -> bool:
@@ -183,19 +183,19 @@ class TopologyGroup:
         Hosts are many, and an unlisted host counts as empty anyway. They are listed only for pod
         affinity, which can reject a new host, and whose error message then shows the counts.
         """
-        return self.label != HOSTNAME or self.kind == AFFINITY
+        return self.topology_key != HOSTNAME or self.kind == AFFINITY
 
     def register(self, domains: Iterable[str]) -> None:
         """Make these domains known to the rule. New ones start without pods."""
         new = set(domains).difference(self.counts) if self.lists_empty_domains else set()
         self.counts.update(dict.fromkeys(new, 0))
-        self.empty |= new
+        self.empty_domains |= new
 
     def record(self, domains: Iterable[str]) -> None:
         """Count one more matching pod in each of these domains."""
         for domain in domains:
             self.counts[domain] = self.counts.get(domain, 0) + 1
-            self.empty.discard(domain)
+            self.empty_domains.discard(domain)
 
     def allowed_domains(
         self, pod: Pod, pod_domains: KarpenterRequirement, node_domains: KarpenterRequirement
@@ -205,7 +205,7 @@ class TopologyGroup:
         `pod_domains` and `node_domains` are what the label requirements of the pod and of the node
         allow.
         """
-        if self.label == HOSTNAME and len(node_domains.values) == 1:
+        if self.topology_key == HOSTNAME and len(node_domains.values) == 1:
             (host,) = node_domains.values
             allowed = [host] if self._allows_host(pod, pod_domains, host) else []
         elif self.kind == SPREAD:
@@ -213,7 +213,7 @@ class TopologyGroup:
         elif self.kind == ANTI_AFFINITY:
             allowed = [
                 domain
-                for domain in self.empty
+                for domain in self.empty_domains
                 if node_domains.allows(domain) and pod_domains.allows(domain)
             ]
         else:  # pod affinity: the domains that have a matching pod
@@ -224,7 +224,7 @@ class TopologyGroup:
             ]
             if not allowed and self._may_be_first(pod, pod_domains):
                 allowed = self._domain_for_first_pod(pod_domains, node_domains)
-        return exact_requirement(self.label, *allowed)
+        return exact_requirement(self.topology_key, *allowed)
 
     def _allows_host(self, pod: Pod, pod_domains: KarpenterRequirement, host: str) -> bool:
         """Return whether the rule allows the pod on this host; a new host counts as empty."""
@@ -254,7 +254,7 @@ class TopologyGroup:
 
     def _min_count(self, pod_domains: KarpenterRequirement) -> int:
         """Return the global minimum: the pod count against which the skew is measured."""
-        if self.label == HOSTNAME:  # Karpenter can always create a new, empty host
+        if self.topology_key == HOSTNAME:  # Karpenter can always create a new, empty host
             return 0
         counts = [count for domain, count in self.counts.items() if pod_domains.allows(domain)]
         if self.min_domains is not None and len(counts) < self.min_domains:
@@ -269,7 +269,7 @@ class TopologyGroup:
         """
         if not self.selects(pod):
             return False
-        if len(self.counts) == len(self.empty):  # no domain has a matching pod
+        if len(self.counts) == len(self.empty_domains):  # no domain has a matching pod
             return True
         return not any(
             count and pod_domains.allows(domain) for domain, count in self.counts.items()

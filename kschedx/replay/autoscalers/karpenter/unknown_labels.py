@@ -15,21 +15,21 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.selectors import EXISTS
 from kschedx.model.cluster.placement import REGION
 from kschedx.model.ecosystem.karpenter import (
-    CORE,
+    CORE_LABELS,
     INSTANCE_TYPE,
     INSTANCE_TYPE_LABELS,
     NODE_POOL,
     ZONE_ID,
 )
-from kschedx.replay.autoscalers.karpenter.compatibility import is_met
+from kschedx.replay.autoscalers.karpenter.compatibility import meets_requirements
 from kschedx.replay.autoscalers.karpenter.machines import ParsedInstanceType
-from kschedx.replay.autoscalers.karpenter.own_pools import label_terms
+from kschedx.replay.autoscalers.karpenter.own_pools import node_label_alternatives
 from kschedx.replay.autoscalers.karpenter.planned import PlannedNode, template_requirements
 from kschedx.replay.autoscalers.karpenter.requirements import Requirements, requirements_from_labels
 
 _LOCATION_LABELS: Final = frozenset({REGION, ZONE_ID})
 """Labels that depend on where a node is, so that a node of any instance type can show them."""
-_MAY_BE_UNKNOWN: Final = (INSTANCE_TYPE_LABELS - CORE) | _LOCATION_LABELS
+_MAY_BE_UNKNOWN: Final = (INSTANCE_TYPE_LABELS - CORE_LABELS) | _LOCATION_LABELS
 
 
 def unknown_labels(
@@ -55,7 +55,7 @@ def doubtful_label(planned: PlannedNode, nodes: Collection[Node]) -> str:
         return ""
     required_keys: set[str] = set()
     for pod in planned.pods:
-        for term in label_terms(pod):
+        for term in node_label_alternatives(pod):
             required_keys.update(term.keys())
     # A NodePool that has a node evidently has types that meet its own requirements.
     if all(node.labels.get(NODE_POOL) != template.name for node in nodes):
@@ -86,7 +86,8 @@ def _some_node_meets(key: str, requirements: Requirements, nodes: Iterable[Node]
     """Return whether one of the nodes has the label `key` with an allowed value."""
     values = (node.labels[key] for node in nodes if key in node.labels)
     return any(
-        is_met(requirements_from_labels({key: value}), {key: requirements[key]}) for value in values
+        meets_requirements(requirements_from_labels({key: value}), {key: requirements[key]})
+        for value in values
     )
 
 

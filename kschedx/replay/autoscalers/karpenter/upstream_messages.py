@@ -1,9 +1,9 @@
 """Karpenter's own messages, word for word, and the checks whose only result is such a message.
 
-For example, Karpenter ignores a pod whose PersistentVolumeClaim does not exist, and `rejection`
-returns its message about that. Answers may quote these texts. Do not reword them: the tests in
-`tests/judges/karpenter` compare them with those of the real program. kschedx's own wording is in
-`kschedx.diagnosis.explain.autoscaling`.
+For example, Karpenter ignores a pod whose PersistentVolumeClaim does not exist, and
+`pod_validation_error` returns its message about that. Answers may quote these texts. Do not reword
+them: the tests in `tests/judges/karpenter` compare them with those of the real program. kschedx's
+own wording is in `kschedx.diagnosis.explain.autoscaling`.
 
 Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/provisioner.go Validate,
 pkg/controllers/provisioning/scheduling/{nodeclaim,scheduler,topologygroup,volumetopology}.go,
@@ -31,7 +31,7 @@ from kschedx.model.ecosystem.karpenter import (
     CAPACITY_TYPES,
     NODE_POOL,
     RESTRICTED_DOMAINS,
-    restricted,
+    is_restricted_label,
     well_known_labels,
 )
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -41,7 +41,10 @@ from kschedx.replay.autoscalers.karpenter.refusals import (
     NodePoolRefusal,
     UnknownLabel,
 )
-from kschedx.replay.autoscalers.karpenter.requirements import KarpenterRequirement, of_pod
+from kschedx.replay.autoscalers.karpenter.requirements import (
+    KarpenterRequirement,
+    requirements_of_pod,
+)
 from kschedx.replay.autoscalers.karpenter.volumes import claim_names
 
 # Why a NodePool is skipped. The first three texts come from those tests, not from Karpenter.
@@ -138,13 +141,13 @@ def refusal_text(refusal: NodePoolRefusal) -> str:
     return refusal.text
 
 
-def rejection(pod: Pod, snapshot: Snapshot, label_help: str = _LABEL_HELP) -> str:
+def pod_validation_error(pod: Pod, snapshot: Snapshot, label_help: str = _LABEL_HELP) -> str:
     """Return Karpenter's reason for ignoring a pending pod; empty if it considers the pod.
 
     `label_help` is appended to an error about a restricted label. Pass "" for a shorter message.
     """
     reasons = []
-    pool_requirement = of_pod(pod, preferences=True).get(NODE_POOL)
+    pool_requirement = requirements_of_pod(pod, preferences=True).get(NODE_POOL)
     if pool_requirement is not None and pool_requirement.operator == DOES_NOT_EXIST:
         reasons.append(AVOIDS_KARPENTER)
     for key, value in pod.spec.node_selector.items():
@@ -165,7 +168,7 @@ def _validation_errors(requirement: NodeSelectorRequirement, label_help: str) ->
     key = ALIASES.get(requirement.key, requirement.key)
     values = requirement.values
     operator = requirement.operator
-    if restricted(key):
+    if is_restricted_label(key):
         yield f"using label {key} is not allowed{label_help}"
     if key == CAPACITY_TYPE and operator == IN and not set(values) & set(CAPACITY_TYPES):
         # This is how Go prints a set: "map[on-demand:{} reserved:{} spot:{}]".

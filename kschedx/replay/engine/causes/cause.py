@@ -123,7 +123,7 @@ class CompoundCause(Cause):
         return "; ".join(self.clauses())
 
 
-def introduced(prefix: str, clauses: Sequence[str]) -> tuple[str, ...]:
+def prefix_clauses(prefix: str, clauses: Sequence[str]) -> tuple[str, ...]:
     """Return the clauses with `prefix` and a space put before the first clause."""
     return f"{prefix} {clauses[0]}", *clauses[1:]
 

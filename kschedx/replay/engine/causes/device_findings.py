@@ -14,7 +14,7 @@ from kschedx.base.record import Record
 from kschedx.base.words import format_count, inflect, join_names
 from kschedx.model.api.node import Taint
 from kschedx.model.api.quantity import is_quantity, to_nano
-from kschedx.replay.engine.causes.cause import introduced
+from kschedx.replay.engine.causes.cause import prefix_clauses
 
 _CEL_QUANTITY: Final = lazy_compile(r"""quantity\(\s*['"]([^'"]+)['"]\s*\)""")
 """Finds the argument of `quantity("80Gi")` in a CEL expression."""
@@ -272,7 +272,7 @@ class DeviceGroup(Record):
     """The reason why the devices cannot be used; None if they are free and match the request."""
 
     @property
-    def other_class(self) -> bool:
+    def is_of_other_class(self) -> bool:
         """Whether the devices fail a selector of the DeviceClass, and so are not of that class."""
         return isinstance(self.obstacle, NotSelected) and bool(self.obstacle.device_class)
 
@@ -340,7 +340,7 @@ class RequestFindings(Record):
 
     def describe_devices(self) -> tuple[str, ...]:
         """Describe the node's devices in clauses: "8 devices: 7 in use", "1 free", "2 needed"."""
-        groups_of_class = [group for group in self.groups if not group.other_class]
+        groups_of_class = [group for group in self.groups if not group.is_of_other_class]
         if not groups_of_class:
             return (self._describe_other_classes(),)
 
@@ -356,7 +356,7 @@ class RequestFindings(Record):
             clauses.append(f"{self.free} free")
         if self.count is None or self.free:
             clauses.append(f"{'all' if self.count is None else self.count} needed")
-        return introduced(f"{devices}:", clauses)
+        return prefix_clauses(f"{devices}:", clauses)
 
     def _describe_other_classes(self) -> str:
         """Say that the node has no device of the requested class, and count its other devices."""

@@ -9,7 +9,7 @@ if the caller asks for all the reasons why a node rejects the pod.
 """
 
 from kschedx.base.words import format_count, join_names
-from kschedx.replay.engine.causes.cause import AnyClaimCause, Cause, CompoundCause, introduced
+from kschedx.replay.engine.causes.cause import AnyClaimCause, Cause, CompoundCause, prefix_clauses
 from kschedx.replay.engine.causes.device_findings import (
     RequestFindings,
     UnusablePool,
@@ -46,7 +46,7 @@ class TooFewDevices(CompoundCause):
     """The node's device pools that are empty, incomplete, invalid or ignored by the scheduler."""
 
     @property
-    def lacking(self) -> list[RequestFindings]:
+    def unmet_requests(self) -> list[RequestFindings]:
         """The device requests for which the node has too few devices.
 
         Each request is checked on its own. If a request lists alternatives in `firstAvailable`,
@@ -57,14 +57,14 @@ class TooFewDevices(CompoundCause):
     @property
     def missing(self) -> int:
         """The number of additional devices that the node would need for all the pod's requests."""
-        return sum(request.missing for request in self.lacking)
+        return sum(request.missing for request in self.unmet_requests)
 
     def distance(self) -> tuple[bool, bool, int]:
         """Return a sort key for how far the node is from having the devices that the pod needs.
 
         Nodes with matching devices sort first, then nodes with other devices, then nodes with none.
         """
-        requests = self.lacking or self.requests
+        requests = self.unmet_requests or self.requests
         has_matching_devices = any(request.matching_count for request in requests)
         has_any_devices = any(request.groups for request in requests)
         # The node was rejected, so it counts as 1 short even if each request alone could be met.
@@ -92,14 +92,14 @@ class TooFewDevices(CompoundCause):
         """
         subject = f"on {node}" if self._has_several_requests else f"{node} has"
         findings = self._describe_devices_and_pools()
-        return introduced(subject, findings) if findings else ()
+        return prefix_clauses(subject, findings) if findings else ()
 
     def _describe_devices_and_pools(self) -> list[str]:
         """Return clauses on the node's devices and on its unusable pools."""
         clauses: list[str] = []
-        for request in self.lacking:
+        for request in self.unmet_requests:
             if request.groups and self._has_several_requests:
-                clauses += introduced(f"{request.name} finds", request.describe_devices())
+                clauses += prefix_clauses(f"{request.name} finds", request.describe_devices())
             elif request.groups:
                 clauses += request.describe_devices()
         # An empty pool is worth mentioning only if no devices were described above.
@@ -108,7 +108,7 @@ class TooFewDevices(CompoundCause):
             conflict = "none that go together:"
             if self._has_several_requests:
                 conflict = f"{self.stopped_at.name} finds none that go with the others:"
-            clauses += introduced(conflict, self.stopped_at.describe_devices())
+            clauses += prefix_clauses(conflict, self.stopped_at.describe_devices())
         clauses += [pool.text() for pool in pools]
         if not clauses and self.requests:
             clauses.append("no devices: no driver has published any")
@@ -129,7 +129,7 @@ class NoDevices(TooFewDevices):
         on_node = self._describe_devices_on("the node")
         if not on_node:
             return (f"the node has too few {self._describe_kinds()}",)
-        return introduced(f"needs {self.describe_requests()}, but", on_node)
+        return prefix_clauses(f"needs {self.describe_requests()}, but", on_node)
 
     def subject(self) -> str:
         return f"too few {self._describe_kinds()}"

@@ -9,7 +9,7 @@ from typing import Any
 
 from kschedx.base.published import Hidden
 from kschedx.base.words import format_count
-from kschedx.replay.engine.causes.cause import Cause, CompoundCause, FilterResult, introduced
+from kschedx.replay.engine.causes.cause import Cause, CompoundCause, FilterResult, prefix_clauses
 
 
 class AffinityUnreadable(CompoundCause):
@@ -25,7 +25,7 @@ class AffinityUnreadable(CompoundCause):
         return {"complaint": self.complaint}
 
     def clauses(self) -> tuple[str, ...]:
-        return introduced("the pod's affinity is invalid:", self.complaint.split("; "))
+        return prefix_clauses("the pod's affinity is invalid:", self.complaint.split("; "))
 
     def subject(self) -> str:
         return "invalid affinity"
@@ -44,7 +44,7 @@ class AffinityLabelMissing(Cause):
         return f"no label {self.topology_key} for pod affinity"
 
 
-class NoPodToBeNear(Cause):
+class PodAffinityNotMet(Cause):
     """No pod in the node's topology domain matches the pod affinity terms."""
 
     code = "no-pod-to-be-near"
@@ -77,7 +77,7 @@ def _describe_pods(pod: str, count: int) -> str:
     return f"pod/{pod} and {count - 1} more" if count > 1 else f"pod/{pod}"
 
 
-class PodToBeApartFrom(CompoundCause):
+class PodAntiAffinityConflict(CompoundCause):
     """The pending pod's anti-affinity matches pods in the node's topology domain."""
 
     code = "pod-to-be-apart-from"

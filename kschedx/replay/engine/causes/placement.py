@@ -85,7 +85,7 @@ class FailedRequirement(NamedTuple):
     def describe_requirement(self) -> str:
         return show_requirement(NodeSelectorRequirement(self.key, self.operator, self.values))
 
-    def actual_label(self) -> str:
+    def describe_node_label(self) -> str:
         return f"no label {self.key}" if self.found is None else f"{self.key}={self.found}"
 
 
@@ -97,7 +97,7 @@ def _describe_requirements(failed: tuple[FailedRequirement, ...]) -> str:
 
 
 def _describe_node_labels(failed: Sequence[FailedRequirement]) -> str:
-    labels = ", ".join(dict.fromkeys(requirement.actual_label() for requirement in failed))
+    labels = ", ".join(dict.fromkeys(requirement.describe_node_label() for requirement in failed))
     return f"node has {labels}" if labels else ""
 
 
@@ -161,7 +161,7 @@ class AffinityTermsConflict(Cause):
     fixed_sentence = "node affinity requires several nodes by name at the same time"
 
 
-class NodesNotSatisfying(Cause):
+class ExcludedByPreFilter(Cause):
     """PreFilter plugins limit the pod to a set of nodes that does not include this node."""
 
     code = "narrowed-out"

@@ -114,7 +114,7 @@ class ClusterOvercommitted(CompoundCause):
         )
 
 
-class BeyondDeserved(CompoundCause):
+class QueueShareExceeded(CompoundCause):
     """Scheduling the pod would make its queue use more than its fair share (`deserved`)."""
 
     code = "beyond-deserved"

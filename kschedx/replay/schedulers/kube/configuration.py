@@ -71,7 +71,7 @@ class KubeConfiguration(Record):
     extenders: tuple[Extender, ...] = ()
 
     @property
-    def texts(self) -> frozenset[str]:
+    def strings_to_keep(self) -> frozenset[str]:
         """The strings in the configuration that redacting a snapshot must leave unchanged.
 
         These are the scheduler names of the profiles and all strings in plugin arguments. The

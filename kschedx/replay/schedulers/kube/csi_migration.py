@@ -55,7 +55,9 @@ CINDER: Final = InTreePlugin(
 AZURE_DISK: Final = InTreePlugin("kubernetes.io/azure-disk", "disk.csi.azure.com")
 PORTWORX: Final = InTreePlugin("kubernetes.io/portworx-volume", "pxd.portworx.com")
 
-BY_NAME: Final = {plugin.name: plugin for plugin in (EBS, GCE_PD, CINDER, AZURE_DISK, PORTWORX)}
+IN_TREE_PLUGINS: Final = {
+    plugin.name: plugin for plugin in (EBS, GCE_PD, CINDER, AZURE_DISK, PORTWORX)
+}
 NEVER_MIGRATED: Final = frozenset({"kubernetes.io/azure-file", "kubernetes.io/vsphere-volume"})
 """In-tree volume plugins whose volumes never count towards a CSI driver's volume limit.
 

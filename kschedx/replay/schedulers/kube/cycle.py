@@ -24,7 +24,7 @@ from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.engine.attempt import Attempt, Preemption, top_scorers
 from kschedx.replay.engine.causes.cause import FilterResult
 from kschedx.replay.engine.causes.never_tried import SchedulerNotServed
-from kschedx.replay.engine.causes.placement import NodesNotSatisfying
+from kschedx.replay.engine.causes.placement import ExcludedByPreFilter
 from kschedx.replay.engine.plugin import CycleError, Reads
 from kschedx.replay.engine.queue import Rank
 from kschedx.replay.engine.rules import HypotheticalRules
@@ -49,8 +49,13 @@ from kschedx.replay.schedulers.kube.profile import (
     build_profile,
 )
 from kschedx.replay.schedulers.kube.queue import SchedulingQueue
-from kschedx.replay.schedulers.kube.scoring import nodes_sought, score_nodes
-from kschedx.replay.schedulers.kube.wording import NO_NODES, fit_error, text_of, texts_of
+from kschedx.replay.schedulers.kube.scoring import feasible_nodes_to_find, score_nodes
+from kschedx.replay.schedulers.kube.wording import (
+    NO_NODES_MESSAGE,
+    fit_error,
+    scheduler_message,
+    scheduler_messages,
+)
 
 if TYPE_CHECKING:
     from kschedx.model.api.devices import ResourceClaim
@@ -82,10 +87,10 @@ class KubeScheduler(PodByPodScheduler):
         configuration = configuration or KubeConfiguration()
         self.release = release
         self.name = f"kube-scheduler {release.version}"
-        if release.instead_of:
-            self.name += f" in place of {release.instead_of} (an untested version)"
+        if release.unsupported_version:
+            self.name += f" in place of {release.unsupported_version} (an untested version)"
             self.doubts = (
-                f"Kubernetes {release.instead_of} is an untested version, "
+                f"Kubernetes {release.unsupported_version} is an untested version, "
                 f"and is replayed with the rules of {release.version}",
             )
         elif release.enabled(_DEVICES_GATE) and not release.since(34):
@@ -101,7 +106,7 @@ class KubeScheduler(PodByPodScheduler):
         self.profiles: Mapping[str, Profile] = profiles
         # The default scheduler's name comes first. The others keep their order.
         self.scheduler_names = tuple(sorted(profiles, key=lambda name: name != DEFAULT_SCHEDULER))
-        self.configured_texts = configuration.texts
+        self.configured_texts = configuration.strings_to_keep
 
     def profile_for(self, pod: PodView) -> Profile | None:
         return self.profiles.get(pod.pod.spec.scheduler_name)
@@ -217,18 +222,18 @@ class KubeScheduler(PodByPodScheduler):
         attempt = Attempt(pod, self.name, self.retry, node_count=len(cluster.nodes))
         held = self.hold_verdict(pod, cluster)
         if held is not None:
-            text = ", ".join(texts_of(held, self.release))
+            text = ", ".join(scheduler_messages(held, self.release))
             return replace(attempt, held=held, message=text)
         profile = self.profiles[pod.pod.spec.scheduler_name]
         left_out_plugins = self._plugins_probably_enabled(pod)
-        if profile.unknown or left_out_plugins:
+        if profile.unmodelled or left_out_plugins:
             attempt = replace(
                 attempt,
                 not_modelled=(*profile.not_modelled, *left_out_plugins),
-                may_reject=(*profile.may_refuse, *left_out_plugins),
+                may_reject=(*profile.unmodelled_refusers, *left_out_plugins),
             )
         if not cluster.nodes:
-            return replace(attempt, message=NO_NODES)
+            return replace(attempt, message=NO_NODES_MESSAGE)
         try:
             return self._run_cycle(
                 attempt, cluster, every_rule=every_rule, dry_runs=dry_runs, all_nodes=all_nodes
@@ -288,15 +293,15 @@ class KubeScheduler(PodByPodScheduler):
         # No node fits. Preemption can help only where the outcome is UNSCHEDULABLE.
         narrowed_by = attempt.narrowed_by
         outcomes = dict.fromkeys(
-            traces.with_outcome(FilterResult.UNSCHEDULABLE), FilterResult.UNSCHEDULABLE
+            traces.nodes_with_outcome(FilterResult.UNSCHEDULABLE), FilterResult.UNSCHEDULABLE
         )
         if nominated_trace is not None:
             traces = Traces.of({nominated_trace.node: nominated_trace, **traces})
             outcomes = {nominated_trace.node: nominated_trace.outcome, **outcomes}
             # The scheduler's message names the plugin that rejects the nominated node together with
             # the PreFilter plugins that have excluded nodes.
-            if nominated_trace.first is not None:
-                narrowed_by = tuple(sorted({*narrowed_by, nominated_trace.first.plugin}))
+            if nominated_trace.reported_verdict is not None:
+                narrowed_by = tuple(sorted({*narrowed_by, nominated_trace.reported_verdict.plugin}))
         preemption: Preemption | None = None
         if dry_runs:
             preemption = preempt(filters, cluster, outcomes)
@@ -328,7 +333,7 @@ class KubeScheduler(PodByPodScheduler):
     def _score(self, attempt: Attempt, profile: Profile, cluster: ClusterView) -> Attempt:
         """Score the feasible nodes. A nominated node that fits wins regardless of the scores."""
         feasible = attempt.feasible
-        sought = nodes_sought(len(attempt.traces), profile.percentage_of_nodes_to_score)
+        sought = feasible_nodes_to_find(len(attempt.traces), profile.percentage_of_nodes_to_score)
         if sought < len(feasible):
             # The real scheduler would stop at this many nodes that fit, and score only those.
             attempt = replace(
@@ -368,10 +373,12 @@ class KubeScheduler(PodByPodScheduler):
         rejection = attempt.prefilter
         # Before 1.32, the message does not mention the nodes that PreFilter has excluded.
         mentions_excluded_nodes = attempt.narrowed_to is not None and self.release.since(32)
-        excluded_reason = text_of(NodesNotSatisfying(narrowed_by), self.release)
+        excluded_reason = scheduler_message(ExcludedByPreFilter(narrowed_by), self.release)
         message = fit_error(
             attempt.node_count,
-            prefilter=", ".join(texts_of(rejection, self.release)) if rejection is not None else "",
+            prefilter=", ".join(scheduler_messages(rejection, self.release))
+            if rejection is not None
+            else "",
             per_node=per_node,
             absent=[excluded_reason] if mentions_excluded_nodes else [],
             tail=preemption.message if preemption is not None else "",
@@ -383,8 +390,8 @@ def _reasons_per_node(traces: Traces, release: Release) -> list[Sequence[str]]:
     """Return the reasons that the real scheduler gives for each node, in any order."""
     reasons_per_node: list[Sequence[str]] = []
     for group in traces.alike:
-        verdict = group.example.first
-        reasons: Sequence[str] = texts_of(verdict, release) if verdict is not None else ()
+        verdict = group.example.reported_verdict
+        reasons: Sequence[str] = scheduler_messages(verdict, release) if verdict is not None else ()
         node_count = len(group.causes)
         reasons_per_node += [reasons] * node_count
     return reasons_per_node

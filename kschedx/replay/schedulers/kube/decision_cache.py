@@ -2,8 +2,8 @@
 
 A simulation asks thousands of times where a pod would go, mostly for replicas of one workload, and
 with only a few nodes changed in between. So this module reuses a whole decision until the cluster
-changes, and after a change filters only the changed nodes (see `Rejections`). Where that is not
-safe, it falls back to a full scheduling cycle. Tests check that both ways give equal decisions.
+changes, and after a change filters only the changed nodes (see `FilterResultCache`). Where that is
+not safe, it falls back to a full scheduling cycle. Tests check that both ways give equal decisions.
 
 A NodeView is an immutable node with its pods, so the same object always gives the same result.
 """
@@ -33,9 +33,9 @@ from kschedx.replay.schedulers.kube.preemption import ineligible_cause, preempt
 from kschedx.replay.schedulers.kube.profile import Profile
 from kschedx.replay.schedulers.kube.rejections import (
     MAX_CACHED_VIEWS,
-    Nominated,
-    Prepare,
-    Rejections,
+    FilterResultCache,
+    NominatedPods,
+    PrepareFilters,
 )
 from kschedx.replay.schedulers.kube.scoring import score_nodes
 
@@ -49,7 +49,7 @@ class _State(Record):
 
     nodes: _Nodes
     snapshot: Snapshot
-    nominated: Nominated
+    nominated: NominatedPods
     rules_token: object
     """A marker that stays the same object as long as `_have_same_rules` holds between states."""
 
@@ -107,7 +107,7 @@ class _CacheEntry:
         """The pods' namespace and spec as text, used in the cache key for their filter results."""
         self.replica_key = ""
         """For a nominated pod, the equivalence key that it would have without its nomination."""
-        self.leading_rejections: Rejections | None = None
+        self.leading_rejections: FilterResultCache | None = None
         """The cached results of the leading filters, if the later filters cannot be cached."""
         self.preemption_without_victims: Preemption | None = None
         """The result of preemption while there is no pod that the pods could evict."""
@@ -124,7 +124,7 @@ class DecisionCache(Decisions):
     """
 
     def __init__(
-        self, scheduler: Scheduler, filters: Prepare, profiles: Mapping[str, Profile]
+        self, scheduler: Scheduler, filters: PrepareFilters, profiles: Mapping[str, Profile]
     ) -> None:
         super().__init__(scheduler)
         self._prepare = filters
@@ -132,9 +132,9 @@ class DecisionCache(Decisions):
         self._entry_by_pod: dict[PodView, _CacheEntry] = {}
         """A shortcut into `_entry_by_key`, which saves computing a pod's equivalence key."""
         self._entry_by_key: dict[str, _CacheEntry] = defaultdict(_CacheEntry)
-        self._rejections: dict[Hashable, Rejections | None] = {}
+        self._rejections: dict[Hashable, FilterResultCache | None] = {}
         """The results of all filters, by pod spec and by filter key; None if not cacheable."""
-        self._leading_rejections: dict[Hashable, Rejections] = {}
+        self._leading_rejections: dict[Hashable, FilterResultCache] = {}
         """The results of the leading filters, by their `Filters.key()`."""
         self._nominated_filters: dict[str, Filters] = {}
         """The filters of nominated pods for the present nodes and snapshot, by `replica_key`."""
@@ -214,7 +214,7 @@ class DecisionCache(Decisions):
         charge_work(Units.POD_DECIDED)
         fully_cached = self._update_rejections(pod, cluster, entry)
         rejections = fully_cached or self._partly_cached_rejections(pod, cluster, entry)
-        if rejections is not None and not rejections.fits:
+        if rejections is not None and not rejections.fitting_nodes:
             if _needs_dry_runs(pod, cluster):
                 return self._decide_by_preemption(pod, cluster, rejections, entry)
             return rejections.unschedulable_decision()
@@ -248,7 +248,7 @@ class DecisionCache(Decisions):
 
     def _update_rejections(
         self, pod: PodView, cluster: ClusterView, entry: _CacheEntry
-    ) -> Rejections | None:
+    ) -> FilterResultCache | None:
         """Update and return the cached results of all filters for the pod's spec.
 
         Returns None if the results cannot be cached. Caching requires that a node's result depends
@@ -276,7 +276,7 @@ class DecisionCache(Decisions):
 
     def _new_rejections(
         self, pod: PodView, cluster: ClusterView, *, reads_pods: bool
-    ) -> Rejections | None:
+    ) -> FilterResultCache | None:
         """Return the filter results for a spec that is not cached yet; None if it cannot be.
 
         `reads_pods` means that the filters' prepared state depends on the pods on the nodes.
@@ -288,15 +288,15 @@ class DecisionCache(Decisions):
         if reads_more_than_spec or not _looks_at_each_node(filters):
             return None
         if reads_pods:
-            return Rejections(filters, cluster, self._prepare)
+            return FilterResultCache(filters, cluster, self._prepare)
         key = filters.key(), pod.pod.spec.preemption_policy
         if key not in self._rejections:
-            self._rejections[key] = Rejections(filters, cluster, None)
+            self._rejections[key] = FilterResultCache(filters, cluster, None)
         return self._rejections[key]
 
     def _partly_cached_rejections(
         self, pod: PodView, cluster: ClusterView, entry: _CacheEntry
-    ) -> Rejections | None:
+    ) -> FilterResultCache | None:
         """Return the filter results for a pod whose filters also read other nodes, or claims.
 
         Most nodes reject the pod in a leading filter, and that part is cached. The other filters
@@ -310,7 +310,7 @@ class DecisionCache(Decisions):
                 leading.update(
                     pod, cluster, self._changed_nodes.between(leading.nodes, cluster.nodes)
                 )
-                if not (leading.fits or _may_evict(pod, cluster, leading)):
+                if not (leading.fitting_nodes or _may_evict(pod, cluster, leading)):
                     return leading  # no node gets as far as the other filters
             filters = self._prepare_filters(pod, cluster, entry)
             if not _looks_at_each_node(filters) or filters.devices is not None:
@@ -322,11 +322,11 @@ class DecisionCache(Decisions):
             if leading is None:
                 if len(self._leading_rejections) * len(nodes) > _MAX_CACHED_RESULTS:
                     self._leading_rejections.clear()
-                leading = Rejections(leading_filters, cluster, None)
+                leading = FilterResultCache(leading_filters, cluster, None)
                 self._leading_rejections[key] = leading
             leading.update(pod, cluster, self._changed_nodes.between(leading.nodes, nodes))
             entry.leading_rejections = leading
-            return leading.completed_by(filters, cluster)
+            return leading.with_remaining_filters(filters, cluster)
         except CycleError:
             return None
 
@@ -346,7 +346,7 @@ class DecisionCache(Decisions):
         return self._nominated_filters[entry.replica_key].reuse_for(pod, cluster)
 
     def _decide_by_preemption(
-        self, pod: PodView, cluster: ClusterView, rejections: Rejections, entry: _CacheEntry
+        self, pod: PodView, cluster: ClusterView, rejections: FilterResultCache, entry: _CacheEntry
     ) -> Decision:
         """Return the decision for a pod that fits no node, reusing the dry runs that still hold."""
         if not _may_evict(pod, cluster, rejections):
@@ -356,11 +356,11 @@ class DecisionCache(Decisions):
             return _unschedulable_decision(rejections, entry.preemption_without_victims)
 
         dry_runs = rejections.dry_runs
-        budgets_outdate_results = dry_runs.begin(cluster.snapshot.all(PodDisruptionBudget))
+        budgets_outdate_results = dry_runs.update_budgets(cluster.snapshot.all(PodDisruptionBudget))
         if budgets_outdate_results:
-            rejections.with_preemption = {}
-        if self.with_ties in rejections.with_preemption and not pod.is_nominated:
-            return rejections.with_preemption[self.with_ties]
+            rejections.preemption_decisions = {}
+        if self.with_ties in rejections.preemption_decisions and not pod.is_nominated:
+            return rejections.preemption_decisions[self.with_ties]
 
         # The filters need an up-to-date state only for the nodes that get a new dry run.
         outcomes = rejections.outcomes
@@ -371,30 +371,34 @@ class DecisionCache(Decisions):
             node
             for node in nodes_to_try
             if node.lowest_priority < pod.priority
-            and not dry_runs.has(node, rejections.filters.nominated)
+            and not dry_runs.is_cached(node, rejections.filters.nominated)
         )
         filters = rejections.filters_for(pod, cluster, nodes_needing_dry_run).reuse_for(
             pod, cluster
         )
-        preemption = preempt(filters, cluster, outcomes, dry_runs.make, with_ties=self.with_ties)
+        preemption = preempt(
+            filters, cluster, outcomes, dry_runs.result_for, with_ties=self.with_ties
+        )
         decision = _unschedulable_decision(rejections, preemption)
-        rejections.with_preemption = {} if pod.is_nominated else {self.with_ties: decision}
+        rejections.preemption_decisions = {} if pod.is_nominated else {self.with_ties: decision}
         return decision
 
     def _choose_node(
-        self, pod: PodView, cluster: ClusterView, rejections: Rejections
+        self, pod: PodView, cluster: ClusterView, rejections: FilterResultCache
     ) -> Decision | None:
         """Choose a node for the pod from cached filter results, and return the decision.
 
         The pod must fit at least one node. Returns None if the choice needs a full scheduling
         cycle.
         """
-        if len(rejections.fits) == 1:
-            return Decision(tuple(rejections.fits), node_count=len(cluster.nodes))
+        if len(rejections.fitting_nodes) == 1:
+            return Decision(tuple(rejections.fitting_nodes), node_count=len(cluster.nodes))
         profile = rejections.filters.profile
         if not profile.scores_known:
             return None
-        feasible = [cluster.nodes[name] for name in rejections.fits]  # the order does not matter
+        feasible = [
+            cluster.nodes[name] for name in rejections.fitting_nodes
+        ]  # the order does not matter
         try:
             winners = top_scorers(score_nodes(profile, pod, cluster, feasible))
         except CycleError:
@@ -402,7 +406,8 @@ class DecisionCache(Decisions):
         # The nominated node is tried first and wins without a score.
         nominated = pod.pod.status.nominated_node_name
         return Decision(
-            (nominated,) if nominated in rejections.fits else winners, node_count=len(cluster.nodes)
+            (nominated,) if nominated in rejections.fitting_nodes else winners,
+            node_count=len(cluster.nodes),
         )
 
 
@@ -429,7 +434,7 @@ def _needs_dry_runs(pod: PodView, cluster: ClusterView) -> bool:
     return any(priority < pod.priority for priority in cluster.by_lowest_priority)
 
 
-def _may_evict(pod: PodView, cluster: ClusterView, rejections: Rejections) -> bool:
+def _may_evict(pod: PodView, cluster: ClusterView, rejections: FilterResultCache) -> bool:
     """Return whether a node on which preemption could help has a pod of lower priority.
 
     For a nominated pod, this is always True, so that it gets a complete preemption.
@@ -443,7 +448,7 @@ def _may_evict(pod: PodView, cluster: ClusterView, rejections: Rejections) -> bo
     )
 
 
-def _unschedulable_decision(rejections: Rejections, preemption: Preemption) -> Decision:
+def _unschedulable_decision(rejections: FilterResultCache, preemption: Preemption) -> Decision:
     """Return the decision for a pod that fits no node, with the result of its preemption."""
     unknown_reason = preemption.error or preemption.unknown_reason
     decision = rejections.unschedulable_decision()

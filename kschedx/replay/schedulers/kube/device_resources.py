@@ -16,21 +16,21 @@ from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Final
 
 from kschedx.base.record import Record
-from kschedx.model.api.optional import DEVICE_CLASS, IMPLICIT_PREFIX
+from kschedx.model.api.optional import DEVICE_CLASS, DEVICE_CLASS_RESOURCE_PREFIX
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.accounting import is_extended
+from kschedx.model.cluster.accounting import is_extended_resource
 from kschedx.model.cluster.views import ClusterView
 
 if TYPE_CHECKING:
     from kschedx.model.api.devices import DeviceClass
 
 
-def is_served(resource: str) -> bool:
+def can_be_provided_by_devices(resource: str) -> bool:
     """Return whether a DeviceClass can provide a resource of this name."""
-    return is_extended(resource) or resource.startswith(IMPLICIT_PREFIX)
+    return is_extended_resource(resource) or resource.startswith(DEVICE_CLASS_RESOURCE_PREFIX)
 
 
-def serving_classes(cluster: ClusterView) -> Mapping[str, DeviceClass]:
+def device_classes_by_resource(cluster: ClusterView) -> Mapping[str, DeviceClass]:
     """Return the DeviceClass that provides each extended resource.
 
     If several classes provide a resource, the newest one wins. Ties go to the first by name.
@@ -40,7 +40,7 @@ def serving_classes(cluster: ClusterView) -> Mapping[str, DeviceClass]:
     by_name = sorted(classes, key=lambda item: item.name, reverse=True)
     oldest_first = sorted(by_name, key=lambda item: item.metadata.creation_timestamp or "")
     for device_class in oldest_first:  # a later class overwrites an earlier one
-        by_resource[IMPLICIT_PREFIX + device_class.name] = device_class
+        by_resource[DEVICE_CLASS_RESOURCE_PREFIX + device_class.name] = device_class
         if device_class.spec.extended_resource_name:
             by_resource[device_class.spec.extended_resource_name] = device_class
     return by_resource
@@ -58,7 +58,7 @@ class DeviceResources(Record):
     """The resources that no node lists, if DeviceClasses were not read and may provide them."""
 
 
-NO_DEVICES: Final = DeviceResources()
+NO_DEVICE_RESOURCES: Final = DeviceResources()
 """The result for a pod that gets none of its resources from DRA devices."""
 
 
@@ -70,12 +70,12 @@ def device_resources(
     This takes O(nodes) time at worst.
     """
     if not release.enabled("DRAExtendedResource"):
-        return NO_DEVICES
-    names = {name for name, amount in requests if amount > 0 and is_served(name)}
+        return NO_DEVICE_RESOURCES
+    names = {name for name, amount in requests if amount > 0 and can_be_provided_by_devices(name)}
     if not names:
-        return NO_DEVICES
+        return NO_DEVICE_RESOURCES
     if cluster.snapshot.read(DEVICE_CLASS.if_loaded):
-        return DeviceResources(backed=frozenset(names & serving_classes(cluster).keys()))
+        return DeviceResources(backed=frozenset(names & device_classes_by_resource(cluster).keys()))
     unknown = frozenset(name for name in names if not _is_allocatable_anywhere(name, cluster))
     return DeviceResources(unknown=unknown)
 

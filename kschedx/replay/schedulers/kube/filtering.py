@@ -24,19 +24,19 @@ from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.engine.causes.cause import Cause, FilterResult, NotModelled
-from kschedx.replay.engine.causes.placement import NodesNotSatisfying
+from kschedx.replay.engine.causes.placement import ExcludedByPreFilter
 from kschedx.replay.engine.plugin import SKIP, CycleError, FilterPlugin, NodeFilter, Prepared
 from kschedx.replay.engine.rules import HypotheticalRules, IgnoredRejection, without_claims
 from kschedx.replay.engine.traces import PluginResult, Traces
 from kschedx.replay.schedulers.kube.plugins.node_resources_fit import NodeResourcesFit
 from kschedx.replay.schedulers.kube.profile import DYNAMIC_RESOURCES, Profile
-from kschedx.replay.schedulers.kube.wording import WITHOUT_PREFILTER
+from kschedx.replay.schedulers.kube.wording import MISSING_PREFILTER_ERRORS
 from kschedx.replay.schedulers.shared.plugin_rules import PluginRules
 
 if TYPE_CHECKING:
     from kschedx.replay.schedulers.kube.devices.pod_devices import PodDevices
 
-ClosedNodes = tuple[NodeView, Collection[str]]
+RejectingNodes = tuple[NodeView, Collection[str]]
 """Nodes that reject a pod for the same reason, as (one of them, the names of all)."""
 
 
@@ -50,7 +50,9 @@ class _FilterWithoutPreFilter(FilterPlugin):
         self.name = name  # type: ignore[misc]  # stands in for the plugin of that name
 
     def filter(self, state: Any, node: NodeView) -> Iterable[Cause]:
-        raise CycleError(f'running "{self.name}" filter plugin: {WITHOUT_PREFILTER[self.name]}')
+        raise CycleError(
+            f'running "{self.name}" filter plugin: {MISSING_PREFILTER_ERRORS[self.name]}'
+        )
 
 
 class Filters(PluginRules):
@@ -116,7 +118,7 @@ class Filters(PluginRules):
                 self.narrowed_by = tuple(sorted((*self.narrowed_by, plugin.name)))
                 if not self.narrowed_to:
                     return PluginResult(
-                        "", (NodesNotSatisfying(self.narrowed_by, simultaneously=True),)
+                        "", (ExcludedByPreFilter(self.narrowed_by, simultaneously=True),)
                     )
         return rejection
 
@@ -170,7 +172,7 @@ class Filters(PluginRules):
         states = tuple([(plugin.name, plugin.state_key(state)) for plugin, state in pairs])
         return self.pod.pod.spec.scheduler_name, self.pod.priority, states
 
-    def ignoring_pods(self) -> list[tuple[FilterPlugin, Any]]:
+    def leading_label_plugins(self) -> list[tuple[FilterPlugin, Any]]:
         """Return the leading filters that read only a node's taints, cordon and labels.
 
         The list has pairs of a plugin and its state, and ends before the first other filter.
@@ -182,7 +184,7 @@ class Filters(PluginRules):
             leading.append((plugin, state))
         return leading
 
-    def reading_one_node(self) -> list[tuple[FilterPlugin, Any]]:
+    def leading_node_plugins(self) -> list[tuple[FilterPlugin, Any]]:
         """Return the leading filters that read only the pod and the node that they check.
 
         The list has pairs of a plugin and its state, and ends before the first other filter.
@@ -194,16 +196,16 @@ class Filters(PluginRules):
             leading.append((plugin, state))
         return leading
 
-    def split_nodes(self, cluster: ClusterView) -> tuple[set[str], list[ClosedNodes]]:
+    def split_nodes(self, cluster: ClusterView) -> tuple[set[str], list[RejectingNodes]]:
         """Rule out the nodes that reject the pod for their taints, cordon or labels.
 
         Return the names of the remaining nodes, and the rejecting nodes in groups. Only one node
         is filtered for each group with the same taints, cordon and relevant labels.
         """
-        leading = self.ignoring_pods()
+        leading = self.leading_label_plugins()
         labels = {key for plugin, state in leading for key in plugin.deciding_labels(state) or ()}
         remaining: set[str] = set()
-        ruled_out: list[ClosedNodes] = []
+        ruled_out: list[RejectingNodes] = []
         for example_node, names in cluster.group_alike_nodes(labels):
             charge_work(Units.NODE_OR_POD_PASSED)
             if any(tuple(plugin.filter(state, example_node)) for plugin, state in leading):
@@ -225,13 +227,13 @@ class Filters(PluginRules):
         charge_work(Units.NODE_OR_POD_PASSED * len(names))
         if not may_evict:
             names = [name for name in names if not self.shortfalls(cluster.nodes[name], {})]
-        ordered = cluster.in_order(names)
+        ordered = cluster.sort_node_names(names)
         return Traces.of({name: self.trace(cluster.nodes[name], every=False) for name in ordered})
 
     def leading_node_filters(self) -> Filters:
         """Return a copy that has only the leading filters that read just the pod and one node."""
         leading = copy.copy(self)
-        leading._use(self.reading_one_node(), adjusting=())
+        leading._use(self.leading_node_plugins(), adjusting=())
         return leading
 
     def _nominated_pods(self, cluster: ClusterView) -> PodsByNode:
@@ -270,7 +272,7 @@ def assume_resolved(
 def _plugins_to_skip(rejection: PluginResult) -> tuple[str, ...]:
     """Return the plugins that must be skipped to get past a PreFilter rejection."""
     for cause in rejection.causes:
-        if isinstance(cause, NodesNotSatisfying):
+        if isinstance(cause, ExcludedByPreFilter):
             return cause.plugins
     return (rejection.plugin,)
 

@@ -19,8 +19,8 @@ from kschedx.base.work import Units, charge_work
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.release import Release
 from kschedx.model.api.scheduling import PREEMPT_NEVER
-from kschedx.model.cluster.budgets import by_namespace
-from kschedx.model.cluster.clock import start_seconds
+from kschedx.model.cluster.budgets import index_budgets_by_namespace
+from kschedx.model.cluster.clock import start_time_in_seconds
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.views import ClusterView
@@ -36,19 +36,19 @@ from kschedx.replay.engine.causes.cause import UNSCHEDULABLE, FilterFailed, Filt
 from kschedx.replay.engine.traces import NodeTrace
 from kschedx.replay.schedulers.kube.filtering import Filters
 from kschedx.replay.schedulers.kube.profile import DYNAMIC_RESOURCES, PREEMPTION, Profile
-from kschedx.replay.schedulers.kube.wording import fit_error, texts_of
+from kschedx.replay.schedulers.kube.wording import fit_error, scheduler_messages
 from kschedx.replay.schedulers.shared.plugin_rules import States
 
 # Parts of the real scheduler's messages. The first two say why a pod is not eligible to preempt.
-NEVER: Final = "preemptionPolicy=Never"
-TERMINATING: Final = "a terminating pod on the nominated node"
+POLICY_NEVER_TEXT: Final = "preemptionPolicy=Never"
+TERMINATING_VICTIM_TEXT: Final = "a terminating pod on the nominated node"
 NOT_HELPFUL: Final = "Preemption is not helpful for scheduling"
 NO_VICTIMS: Final = "No preemption victims found for incoming pod"
 
 
 def _importance(pod: PodView) -> tuple[int, float]:
     """Return a sort key that puts higher priority first, and then earlier start time."""
-    return -pod.priority, start_seconds(pod.pod.status.start_time)
+    return -pod.priority, start_time_in_seconds(pod.pod.status.start_time)
 
 
 def by_importance(pods: Iterable[PodView], release: Release) -> list[PodView]:
@@ -87,7 +87,7 @@ class DryRunBudgets:
         Preemption works this way before Kubernetes 1.38. A budget with an empty selector then
         covers no pod, and a pod without labels has no budget.
         """
-        self._by_namespace = by_namespace(snapshot.all(PodDisruptionBudget))
+        self._by_namespace = index_budgets_by_namespace(snapshot.all(PodDisruptionBudget))
 
     def violations(self, pods: Sequence[PodView]) -> dict[str, tuple[str, ...]]:
         """Return the budgets that each pod's eviction would violate, by pod key.
@@ -138,7 +138,7 @@ def ineligible_cause(
     `outcomes` is as for `preempt`. Upstream: PodEligibleToPreemptOthers.
     """
     if pod.pod.spec.preemption_policy == PREEMPT_NEVER:
-        return NEVER
+        return POLICY_NEVER_TEXT
     nominated = pod.pod.status.nominated_node_name
     # If no eviction can make the pod fit its nominated node, it may preempt elsewhere at once.
     if outcomes.get(nominated, FilterResult.UNRESOLVABLE) is FilterResult.UNRESOLVABLE:
@@ -149,7 +149,7 @@ def ineligible_cause(
     # Otherwise it waits for the victims of an earlier preemption to stop.
     for other in node.pods:
         if other.priority < pod.priority and _is_terminating_by_preemption(other):
-            return TERMINATING
+            return TERMINATING_VICTIM_TEXT
     return ""
 
 
@@ -166,9 +166,9 @@ def dry_run(
         return None
 
     # Remove all pods of lower priority. An outcome above NOT_CHECKED is a rejection.
-    emptied_node, lower_pods = node.without_lower(filters.pod.priority)
+    emptied_node, lower_pods = node.without_lower_priority(filters.pod.priority)
     charge_work(Units.POD_REMOVED_IN_DRY_RUN * len(lower_pods))
-    emptied_states = filters.after(filters.states, node, removed=lower_pods)
+    emptied_states = filters.states_after(filters.states, node, removed=lower_pods)
     trace = filters.trace_or_failure(emptied_states, emptied_node, every=True)
     if trace.outcome > FilterResult.NOT_CHECKED:
         return trace
@@ -187,7 +187,7 @@ def dry_run(
             victims.append(other)
             continue
         fuller_node = current_node.with_pod(other)
-        fuller_states = filters.after(states, node, added=(other,))
+        fuller_states = filters.states_after(states, node, added=(other,))
         fuller_outcome = filters.outcome(fuller_states, fuller_node)
         if fuller_outcome <= FilterResult.NOT_CHECKED:
             current_node = fuller_node
@@ -215,14 +215,14 @@ def dry_run(
         replaceable = (victim for victim in victims if victim.key not in certain_keys)
         candidate = replace(candidate, equivalent_pods=_pods_as_important_as(replaceable, tied))
     if outcome is FilterResult.NOT_CHECKED:
-        final_trace = filters.trace_with(states, current_node, every=True)
+        final_trace = filters.trace_with_states(states, current_node, every=True)
         candidate = replace(candidate, not_checked=unchecked_rules(final_trace))
     return with_rank(candidate, CRITERIA)
 
 
 def _conflicts(filters: Filters, states: States, node: NodeView, other: PodView) -> bool:
     """Return whether the node rejects the pending pod once `other` is on the node."""
-    states_with_other = filters.after(states, node, added=(other,))
+    states_with_other = filters.states_after(states, node, added=(other,))
     return filters.outcome(states_with_other, node.with_pod(other)) > FilterResult.NOT_CHECKED
 
 
@@ -237,7 +237,7 @@ def _latest_start(candidate: PreemptionCandidate) -> float:
     """
     highest_priority = max(victim.priority for victim in candidate.victims)
     return min(
-        start_seconds(victim.pod.status.start_time)
+        start_time_in_seconds(victim.pod.status.start_time)
         for victim in candidate.victims
         if victim.priority == highest_priority
     )
@@ -297,7 +297,9 @@ def preempt(
             undecided_by=profile.unmodelled_post_filters,
         )
     budgets = DryRunBudgets(cluster.snapshot, profile.release)
-    potential = cluster.in_order([name for name in outcomes if outcomes[name] is UNSCHEDULABLE])
+    potential = cluster.sort_node_names(
+        [name for name in outcomes if outcomes[name] is UNSCHEDULABLE]
+    )
     candidates: dict[str, PreemptionCandidate] = {}
     still_rejected: dict[str, NodeTrace] = {}
     no_victims: list[str] = []
@@ -379,7 +381,7 @@ def _devices_text(filters: Filters, claims_to_free: Sequence[str], release: Rele
     """
     devices = filters.devices
     if devices is not None and claims_to_free:
-        allocated_keys = {claim.key for claim in devices.placed}
+        allocated_keys = {claim.key for claim in devices.allocated_claims}
         action = "deallocation" if claims_to_free[0] in allocated_keys else "deletion"
         return f"{action} of ResourceClaim completed"
     if release.since(37):
@@ -401,8 +403,8 @@ def _preemption_text(preemption: Preemption, node_count: int, release: Release) 
         )
     per_node: list[Sequence[str]] = [[NO_VICTIMS]] * len(preemption.no_victims)
     for trace in preemption.still_rejected.values():
-        verdict = trace.first
-        per_node.append(texts_of(verdict, release) if verdict is not None else [])
+        verdict = trace.reported_verdict
+        per_node.append(scheduler_messages(verdict, release) if verdict is not None else [])
     return f"preemption: {fit_error(node_count, per_node=per_node, absent=[NOT_HELPFUL])}"
 
 

@@ -16,7 +16,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from kschedx.base.record import Record, field, replace
-from kschedx.model.api.plugin_args import DefaultPreemptionArgs, read_args, unusable_args
+from kschedx.model.api.plugin_args import DefaultPreemptionArgs, invalid_args_error, read_args
 from kschedx.model.api.release import Release
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.replay.engine.attempt import UNKNOWN_SCORING
@@ -68,7 +68,7 @@ _BY_NAME: Final[Mapping[str, Any]] = {plugin.name: plugin for plugin in PLUGINS}
 
 PREEMPTION: Final = "DefaultPreemption"
 DYNAMIC_RESOURCES: Final = "DynamicResources"
-FIT: Final = "NodeResourcesFit"
+NODE_RESOURCES_FIT: Final = "NodeResourcesFit"
 _OTHER_KNOWN_PLUGINS: Final = frozenset(
     {"PrioritySort", "DefaultBinder", "DeferredPodScheduling", PREEMPTION}
 )
@@ -131,7 +131,7 @@ class Profile(Record):
     pre_score: tuple[ScorePlugin, ...]
     score: tuple[tuple[ScorePlugin, int], ...]
     """The score plugins, each with its weight."""
-    unknown: Mapping[str, frozenset[str]] = field(default_factory=dict)
+    unmodelled: Mapping[str, frozenset[str]] = field(default_factory=dict)
     """A map from each unmodelled plugin or extender to the extension points it affects."""
     percentage_of_nodes_to_score: int | None = None
     """The percentageOfNodesToScore setting; None for the adaptive default."""
@@ -141,7 +141,7 @@ class Profile(Record):
         """Return the unmodelled plugins and extenders that run at any of these extension points."""
         return tuple(
             name
-            for name, plugin_points in self.unknown.items()
+            for name, plugin_points in self.unmodelled.items()
             if not plugin_points.isdisjoint(points)
         )
 
@@ -177,7 +177,7 @@ class Profile(Record):
         return self.unmodelled_at(*_FILTER_POINTS)
 
     @property
-    def may_refuse(self) -> tuple[str, ...]:
+    def unmodelled_refusers(self) -> tuple[str, ...]:
         """Unmodelled plugins and extenders that could reject a pod even if it fits a node."""
         return self.unmodelled_at(*_REFUSAL_POINTS)
 
@@ -289,9 +289,9 @@ def _with_extender_resources_ignored(
     ignored = [name for extender in extenders for name in extender.ignored_resources]
     if not ignored:
         return spec
-    fit_args = spec.args.get(FIT, {})
+    fit_args = spec.args.get(NODE_RESOURCES_FIT, {})
     args = {**fit_args, "ignoredResources": [*(fit_args.get("ignoredResources") or ()), *ignored]}
-    return replace(spec, args={**spec.args, FIT: args})
+    return replace(spec, args={**spec.args, NODE_RESOURCES_FIT: args})
 
 
 def assumed_profile(other: KubeBasedName, release: Release) -> Profile:
@@ -299,7 +299,7 @@ def assumed_profile(other: KubeBasedName, release: Release) -> Profile:
 
     It is the default profile, with the parts that may differ marked as unmodelled.
     """
-    ignored = {FIT: {"ignoredResources": list(other.known.ignored_resources)}}
+    ignored = {NODE_RESOURCES_FIT: {"ignoredResources": list(other.known.ignored_resources)}}
     unknown = {UNKNOWN_SCORING: frozenset({"score"})}
     if not other.runs:
         # Listing it at "reserve" means that the pod may be refused even where it fits.
@@ -307,7 +307,9 @@ def assumed_profile(other: KubeBasedName, release: Release) -> Profile:
     elif other.known.may_reject:
         # Listed as a filter, it would leave no node known to fit, and no fix could be tested.
         unknown["a plugin that its scheduler adds"] = frozenset({"reserve"})
-    return replace(build_profile(ProfileSpec(other.name, args=ignored), release), unknown=unknown)
+    return replace(
+        build_profile(ProfileSpec(other.name, args=ignored), release), unmodelled=unknown
+    )
 
 
 def build_profile(
@@ -341,12 +343,12 @@ def build_profile(
         preemption_args.min_candidate_nodes_percentage
         or preemption_args.min_candidate_nodes_absolute
     ):
-        raise unusable_args(PREEMPTION, "one of the minimums must be above 0")
+        raise invalid_args_error(PREEMPTION, "one of the minimums must be above 0")
 
     def plugins_at(point: str) -> tuple[Any, ...]:
         return tuple(plugins[name] for name in order[point] if name in plugins)
 
-    extender_points = {extender.name: extender.points for extender in extenders}
+    extender_points = {extender.name: extender.extension_points for extender in extenders}
     return Profile(
         scheduler_name=spec.scheduler_name,
         release=release,
@@ -356,7 +358,7 @@ def build_profile(
         post_filter=order["postFilter"],
         pre_score=plugins_at("preScore"),
         score=tuple((plugin, weights[plugin.name]) for plugin in plugins_at("score")),
-        unknown=_unmodelled_plugins(points, multi_point) | extender_points,
+        unmodelled=_unmodelled_plugins(points, multi_point) | extender_points,
         percentage_of_nodes_to_score=spec.percentage_of_nodes_to_score,
         preemption_args=preemption_args,
     )

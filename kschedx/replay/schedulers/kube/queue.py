@@ -22,9 +22,9 @@ from kschedx.model.cluster.pod_view import PodView
 from kschedx.replay.engine.queue import NodeEvent, PodEvent, QueuedPod, Rank, Rejects, Seconds
 from kschedx.replay.schedulers.kube.queueing_hints import (
     ALWAYS_REQUEUE,
-    REGISTERED,
-    wakes,
-    wakes_after_node_change,
+    PLUGINS_BY_POD_CHANGE,
+    is_requeued_by_node_event,
+    requeuing_plugin,
 )
 from kschedx.replay.schedulers.shared.priority_queue import PriorityQueue, SortedPods, SortKey
 
@@ -52,7 +52,7 @@ class SchedulingQueue(PriorityQueue):
 
     def _back_off(self, entry: QueuedPod) -> None:
         """Put an entry in the back-off queue, which is sorted by the end of the back-off."""
-        self._backoff.add(entry, (self.expiry(entry), *self._sort_key(entry)))
+        self._backoff.add(entry, (self.backoff_end(entry), *self._sort_key(entry)))
 
     def update(self, pod: PodView) -> None:
         super().update(pod)
@@ -93,7 +93,7 @@ class SchedulingQueue(PriorityQueue):
     def due(self) -> Iterable[QueuedPod]:
         return chain(super().due(), self._backoff.values())
 
-    def expiry(self, entry: QueuedPod) -> Seconds:
+    def backoff_end(self, entry: QueuedPod) -> Seconds:
         """Return the time at which the pod's back-off ends. Upstream: getBackoffTime."""
         if entry.attempts == 0:
             return entry.timestamp
@@ -108,8 +108,8 @@ class SchedulingQueue(PriorityQueue):
             return False
         if self.release.minor >= 33:
             # The back-off lasts until the whole second in which it ends is over.
-            return self.expiry(entry) >= math.floor(now)
-        return self.expiry(entry) > now
+            return self.backoff_end(entry) >= math.floor(now)
+        return self.backoff_end(entry) > now
 
     def fail(
         self, entry: QueuedPod, pod: PodView, rejected_by: frozenset[str], now: Seconds
@@ -146,14 +146,16 @@ class SchedulingQueue(PriorityQueue):
             return self._requeued_by_node(event, entries)
         # Only the plugins that have registered for this kind of event can requeue a pod. Some
         # always do so. The others have a queueing hint that looks at the event.
-        registered = REGISTERED[event.change]
+        registered = PLUGINS_BY_POD_CHANGE[event.change]
         unconditional = registered & ALWAYS_REQUEUE
         requeued = []
         for entry in entries:
             plugins = entry.rejected_by
             if registered.isdisjoint(plugins):
                 continue
-            if not unconditional.isdisjoint(plugins) or wakes(plugins, event, entry.pod, release):
+            if not unconditional.isdisjoint(plugins) or requeuing_plugin(
+                plugins, event, entry.pod, release
+            ):
                 requeued.append(entry)
         return requeued
 
@@ -167,7 +169,7 @@ class SchedulingQueue(PriorityQueue):
             plugins = entry.rejected_by
             key = plugins, id(entry.pod.pod.spec)
             if key not in cache:
-                cache[key] = wakes_after_node_change(plugins, event, entry.pod, self.release)
+                cache[key] = is_requeued_by_node_event(plugins, event, entry.pod, self.release)
             if cache[key]:
                 yield entry
 
@@ -181,7 +183,7 @@ class SchedulingQueue(PriorityQueue):
             if entry.timestamp != timestamp or entry.attempts != attempts:
                 timestamp = entry.timestamp
                 attempts = entry.attempts
-                backoff_end = self.expiry(entry) if self._is_backing_off(entry, now) else None
+                backoff_end = self.backoff_end(entry) if self._is_backing_off(entry, now) else None
             if backoff_end is None:
                 self._active.add(entry, sort_key)
             else:
@@ -217,4 +219,4 @@ class SchedulingQueue(PriorityQueue):
         Returns None if no pod is in back-off.
         """
         first = self._backoff.first()
-        return None if first is None else math.floor(self.expiry(first)) + 1
+        return None if first is None else math.floor(self.backoff_end(first)) + 1

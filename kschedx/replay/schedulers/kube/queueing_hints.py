@@ -21,7 +21,7 @@ from typing import Final
 from kschedx.model.api.node import Node
 from kschedx.model.api.release import Release
 from kschedx.model.api.selectors import NOTHING
-from kschedx.model.cluster.accounting import is_extended
+from kschedx.model.cluster.accounting import is_extended_resource
 from kschedx.model.cluster.affinity import AffinityTerm
 from kschedx.model.cluster.host_ports import HostPorts
 from kschedx.model.cluster.node_view import NodeView
@@ -31,7 +31,7 @@ from kschedx.replay.engine.queue import NodeEvent, PodChangeKind, PodEvent
 from kschedx.replay.schedulers.kube.csi_migration import plugin_of
 from kschedx.replay.schedulers.kube.plugins.volume_restrictions import claim_names
 
-REGISTERED: Final = {
+PLUGINS_BY_POD_CHANGE: Final = {
     PodChangeKind.DELETED: frozenset(
         {
             "NodeResourcesFit",
@@ -53,7 +53,7 @@ They do not check which node or resource the event concerns.
 """
 
 
-def wakes(
+def requeuing_plugin(
     rejected_by: Iterable[str], event: PodEvent, waiting: PodView, release: Release
 ) -> str | None:
     """Return the name of a plugin that requeues the pod `waiting` after a pod event.
@@ -61,7 +61,7 @@ def wakes(
     Only the plugins in `rejected_by` are asked, in alphabetical order. Returns None if none of them
     requeues the pod.
     """
-    registered = REGISTERED[event.change]
+    registered = PLUGINS_BY_POD_CHANGE[event.change]
     for plugin in sorted(rejected_by):
         if plugin not in registered:
             continue
@@ -96,7 +96,7 @@ def _pod_event_may_help(plugin: str, event: PodEvent, waiting: PodView, release:
             # The real event is on a ResourceClaim, which is deallocated when its last pod is gone.
             # A pod that requests an extended resource may have such a claim too.
             has_claims = bool(event_pod.pod.spec.resource_claims)
-            return has_claims or any(map(is_extended, event_pod.spec_requests))
+            return has_claims or any(map(is_extended_resource, event_pod.spec_requests))
         case "PodTopologySpread":
             if waiting.namespace != event_pod.namespace:
                 return False
@@ -174,7 +174,7 @@ changes.
 """
 
 
-def wakes_after_node_change(
+def is_requeued_by_node_event(
     rejected_by: Collection[str], event: NodeEvent, waiting: PodView, release: Release
 ) -> bool:
     """Return whether one of the plugins that rejected the pod requeues it after a node event."""

@@ -1,9 +1,9 @@
 """A cache of the filter results and preemption dry runs of equal pods, node by node.
 
 A simulation schedules many equal pods, such as the replicas of a Deployment, and only a few nodes
-change between two attempts. `Rejections` remembers whether and why each node rejects such a pod,
-so that only the changed nodes are filtered again. A NodeView is an immutable node with its pods:
-as long as the object is the same, nothing on that node has changed.
+change between two attempts. `FilterResultCache` remembers whether and why each node rejects such a
+pod, so that only the changed nodes are filtered again. A NodeView is an immutable node with its
+pods: as long as the object is the same, nothing on that node has changed.
 """
 
 from __future__ import annotations
@@ -27,19 +27,19 @@ from kschedx.replay.engine.traces import NodeTrace
 from kschedx.replay.schedulers.kube.filtering import Filters
 from kschedx.replay.schedulers.kube.preemption import DryRunBudgets, dry_run
 
-Nominated = Mapping[str, Sequence[PodView]]
+NominatedPods = Mapping[str, Sequence[PodView]]
 """Nominated pods by node name."""
 _Rejection = tuple[str, frozenset[str], FilterResult]
 """A node's filter result, as (rejecting plugin's name, subjects of its causes, outcome).
 
 A subject is the short label of a reason for the rejection, such as "insufficient cpu".
 """
-Prepare = Callable[[PodView, ClusterView], Filters]
+PrepareFilters = Callable[[PodView, ClusterView], Filters]
 """A function that runs the PreFilter plugins for a pod, and returns the filters ready for use."""
 _FITS: Final[_Rejection] = "", frozenset(), FilterResult.FITS
 """The result of a node that every filter accepts."""
 _MAX_CACHED_STATES: Final = 8
-"""For how many filter states `Rejections.completed_by` keeps the preemption dry runs.
+"""For how many filter states `FilterResultCache.with_remaining_filters` keeps preemption dry runs.
 
 A state is what the PreFilter plugins computed, such as the number of matching pods in each zone.
 """
@@ -50,14 +50,16 @@ The limit for the whole cache is this number plus the current number of waiting 
 """
 
 
-class Rejections:
+class FilterResultCache:
     """A cache of each node's filter result for one pod spec.
 
     It also counts how many nodes reject the pod for each reason. All pods with that spec share the
     cache.
     """
 
-    def __init__(self, filters: Filters, cluster: ClusterView, prepare: Prepare | None) -> None:
+    def __init__(
+        self, filters: Filters, cluster: ClusterView, prepare: PrepareFilters | None
+    ) -> None:
         """Filter all nodes of `cluster` with `filters`, which must be prepared for that cluster.
 
         Pass `prepare` if the filters' state depends on the pods on the nodes, as with anti-affinity
@@ -71,7 +73,7 @@ class Rejections:
         """Returns a separate cache of dry runs for each `Filters.key()`."""
         self.nodes = cluster.nodes
         """The nodes for which the cached results hold, by name."""
-        self.fits: set[str] = set()
+        self.fitting_nodes: set[str] = set()
         """Names of the nodes that no filter rejects, including those in `not_checked`."""
         self.not_checked: set[str] = set()
         """Names of the nodes that no filter rejects, but where some filter was not evaluated."""
@@ -88,14 +90,14 @@ class Rejections:
         """How many nodes reject the pod in each way."""
         self._cached_decision: Decision | None = None
         """The last result of `unschedulable_decision`; None if it must be computed."""
-        self.with_preemption: Mapping[bool, Decision] = {}
+        self.preemption_decisions: Mapping[bool, Decision] = {}
         """The decision after preemption for a pod that fits no node and is not nominated.
 
         The caller stores it here, keyed by its `with_ties` setting (whether all equally good nodes
         are listed). This class clears it when it is outdated.
         """
-        self._ignoring_pods = {plugin.name for plugin, _ in filters.ignoring_pods()}
-        self._reading_one_node = {plugin.name for plugin, _ in filters.reading_one_node()}
+        self._ignoring_pods = {plugin.name for plugin, _ in filters.leading_label_plugins()}
+        self._reading_one_node = {plugin.name for plugin, _ in filters.leading_node_plugins()}
 
         # Nodes with the same taints, cordon and relevant labels are ruled out a group at a time.
         remaining_names, ruled_out_groups = filters.split_nodes(cluster)
@@ -107,7 +109,7 @@ class Rejections:
         # The first time, all nodes are new, and it pays to check those that are alike together.
         for group in filters.traces(remaining, every=True).alike:
             names = group.causes  # keyed by node name
-            self._record(names, _summarize_trace(group.like))
+            self._record(names, _summarize_trace(group.template))
 
     def update(self, pod: PodView, cluster: ClusterView, differing: Collection[str]) -> None:
         """Run the filters again on the nodes that have changed.
@@ -152,7 +154,7 @@ class Rejections:
                 self._record((node.name,), rejection)
             elif outcome is FilterResult.UNSCHEDULABLE:
                 # The node rejects the pod as before, but it may have other pods to evict now.
-                self.with_preemption = {}
+                self.preemption_decisions = {}
 
     def _rejects_regardless_of_pods(self, name: str) -> bool:
         """Return whether the node rejects the pod regardless of which pods run on it."""
@@ -190,7 +192,7 @@ class Rejections:
             cache[cache_keys[node]] = rejection
         return [(node, cache[key]) for node, key in cache_keys.items()]
 
-    def completed_by(self, filters: Filters, cluster: ClusterView) -> Rejections:
+    def with_remaining_filters(self, filters: Filters, cluster: ClusterView) -> FilterResultCache:
         """Return the results of all of a pod's `filters`, where this cache covers only the first.
 
         This is for a pod whose later filters cannot be cached node by node, such as a spread over
@@ -202,15 +204,15 @@ class Rejections:
         complete = copy.copy(self)
         complete.filters = filters
         complete.dry_runs = self._dry_runs_by_state(filters.key())
-        complete.fits = set()
+        complete.fitting_nodes = set()
         complete.not_checked = set()
         complete._by_node = {}
         complete._node_counts = self._node_counts.copy()
         complete.outcomes = {}
-        for name in self.fits:
+        for name in self.fitting_nodes:
             trace = filters.trace(cluster.nodes[name], every=False)
             complete._record((name,), _summarize_trace(trace))
-        if not complete.fits:
+        if not complete.fitting_nodes:
             if complete.outcomes:
                 complete.outcomes = self.outcomes | complete.outcomes
             else:
@@ -220,14 +222,14 @@ class Rejections:
     def filters_for(self, pod: PodView, cluster: ClusterView, nodes: Iterable[NodeView]) -> Filters:
         """Return filters whose state is up to date for `nodes`, but not necessarily for others."""
         if self._prepare is not None and (views := list(nodes)):
-            return self._prepare(pod, cluster.with_only(views))
+            return self._prepare(pod, cluster.with_only_nodes(views))
         return self.filters
 
     def _forget(self, name: str) -> None:
         """Remove a node's result, and the cached decisions that depend on it."""
         self._cached_decision = None
-        self.with_preemption = {}
-        self.fits.discard(name)
+        self.preemption_decisions = {}
+        self.fitting_nodes.discard(name)
         self.not_checked.discard(name)
         self.outcomes.pop(name, None)
         rejection = self._by_node.pop(name, None)
@@ -243,7 +245,7 @@ class Rejections:
             if outcome is FilterResult.UNSCHEDULABLE:
                 self.outcomes.update(dict.fromkeys(names, FilterResult.UNSCHEDULABLE))
         else:
-            self.fits.update(names)
+            self.fitting_nodes.update(names)
             if rejection is not _FITS:
                 self.not_checked.update(names)
 
@@ -268,12 +270,12 @@ class Rejections:
 
 
 def _cluster_with_only(cluster: ClusterView, names: frozenset[str]) -> ClusterView:
-    return cluster.with_only([cluster.nodes[name] for name in cluster.in_order(names)])
+    return cluster.with_only_nodes([cluster.nodes[name] for name in cluster.sort_node_names(names)])
 
 
 def _summarize_trace(trace: NodeTrace) -> _Rejection:
     """Summarize a node's filter results by the one that the real scheduler would report."""
-    first = trace.first
+    first = trace.reported_verdict
     if first is None:
         return _FITS
     return first.plugin, frozenset([cause.subject() for cause in first.causes]), first.outcome
@@ -289,7 +291,7 @@ class _DryRuns:
         self._victim_namespaces: dict[str, set[str]] = {}
         """The namespaces of the pods that could be evicted, for each node where eviction helps."""
 
-    def begin(self, budgets: Mapping[str, PodDisruptionBudget]) -> bool:
+    def update_budgets(self, budgets: Mapping[str, PodDisruptionBudget]) -> bool:
         """Take over the current PodDisruptionBudgets, and drop the results that they may change.
 
         `budgets` is keyed by "namespace/name". Budgets affect the choice of victims, so a node's
@@ -311,9 +313,9 @@ class _DryRuns:
             del self._victim_namespaces[name]
         return bool(outdated)
 
-    def make(self, filters: Filters, node: NodeView, budgets: DryRunBudgets) -> _DryRun:
+    def result_for(self, filters: Filters, node: NodeView, budgets: DryRunBudgets) -> _DryRun:
         """Return the result of `dry_run` for the node, from the cache if it is still valid."""
-        if not self.has(node, filters.nominated):
+        if not self.is_cached(node, filters.nominated):
             nominated_pods = filters.nominated.get(node.name, ())
             result = dry_run(filters, node, budgets)
             self._by_node[node.name] = node, nominated_pods, result
@@ -324,7 +326,7 @@ class _DryRuns:
         _, _, result = self._by_node[node.name]
         return result
 
-    def has(self, node: NodeView, nominated: Nominated) -> bool:
+    def is_cached(self, node: NodeView, nominated: NominatedPods) -> bool:
         """Return whether a result is cached for the node with its present and nominated pods."""
         entry = self._by_node.get(node.name)
         if entry is None:

@@ -19,11 +19,16 @@ from kschedx.model.api.plugin_args import (
     ResourceSpec,
     ScoringStrategy,
     UtilizationShapePoint,
-    unusable_args,
+    invalid_args_error,
 )
 from kschedx.model.api.quantity import CPU, MEMORY
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.accounting import SCORING_DEFAULTS, is_scalar, is_tracked, pod_requests
+from kschedx.model.cluster.accounting import (
+    SCORING_DEFAULTS,
+    is_scalar_resource,
+    is_tracked_resource,
+    pod_requests,
+)
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.replay.engine.plugin import MAX_NODE_SCORE
@@ -60,7 +65,7 @@ def scored_resources(
     scored = tuple(ScoredResource(spec.name, spec.weight or 1) for spec in resources)
     for resource in scored:
         if not 0 < resource.weight <= max_weight:
-            raise unusable_args(
+            raise invalid_args_error(
                 plugin,
                 f"weight {resource.weight} of {resource.name} is not within 1 to {max_weight}",
             )
@@ -78,7 +83,7 @@ class ResourceUsage(Record):
     """The amount requested by the pods on the node plus the pod being scheduled."""
 
 
-def usages(
+def resource_usages(
     node: NodeView,
     resources: Sequence[ScoredResource],
     requests: Sequence[int],
@@ -96,10 +101,10 @@ def usages(
     for resource, request in zip(resources, requests, strict=True):
         name = resource.name
         total = allocatable.get(name, 0)
-        if not total or not is_tracked(name):
+        if not total or not is_tracked_resource(name):
             continue
         # A scalar resource, such as a GPU or huge pages, counts only if the pod requests it.
-        if not request and is_scalar(name):
+        if not request and is_scalar_resource(name):
             continue
         if stand_ins and name in (CPU, MEMORY):
             used_cpu, used_memory = node.nonzero_requested
@@ -110,7 +115,7 @@ def usages(
     return node_usages
 
 
-def requests_with_stand_ins(
+def requests_for_scoring(
     pod: PodView, resources: Sequence[ScoredResource], release: Release
 ) -> tuple[int, ...]:
     """Return the pod's request for each resource, as it is used for scoring.
@@ -137,14 +142,16 @@ def requests_with_stand_ins(
     return tuple(requests)
 
 
-def utilization_shape(plugin: str, points: Sequence[UtilizationShapePoint]) -> UtilizationShape:
+def parse_utilization_shape(
+    plugin: str, points: Sequence[UtilizationShapePoint]
+) -> UtilizationShape:
     """Parse the utilization shape in a plugin's arguments.
 
     Raises KschedxError if the scheduler would reject it.
     """
     unscaled = UtilizationShape(tuple((point.utilization, point.score) for point in points))
-    if not unscaled.valid(MAX_SHAPE_SCORE):
-        raise unusable_args(
+    if not unscaled.is_valid(MAX_SHAPE_SCORE):
+        raise invalid_args_error(
             plugin, "shape: utilization must rise from 0 to 100, and score lie within 0 to 10"
         )
     factor = MAX_NODE_SCORE // MAX_SHAPE_SCORE
@@ -207,13 +214,13 @@ class RequestedToCapacityRatio(Strategy):
         return (2 * total + weights) // (2 * weights)
 
     def resource_score(self, usage: ResourceUsage) -> int:
-        return self.shape.of(usage.requested, usage.allocatable)
+        return self.shape.score_usage(usage.requested, usage.allocatable)
 
 
 LEAST_ALLOCATED: Final = LeastAllocated()
 
 
-def strategy(plugin: str, configured: ScoringStrategy | None) -> Strategy:
+def parse_strategy(plugin: str, configured: ScoringStrategy | None) -> Strategy:
     """Parse the scoring strategy in a plugin's arguments, with upstream's defaults.
 
     Raises KschedxError if the scheduler would reject it.
@@ -222,7 +229,7 @@ def strategy(plugin: str, configured: ScoringStrategy | None) -> Strategy:
         return LEAST_ALLOCATED
     resources = scored_resources(plugin, configured.resources)
     ratio = configured.requested_to_capacity_ratio
-    shape = utilization_shape(plugin, ratio.shape) if ratio is not None else None
+    shape = parse_utilization_shape(plugin, ratio.shape) if ratio is not None else None
     if configured.type == "LeastAllocated":
         return LeastAllocated(resources)
     if configured.type == "MostAllocated":
@@ -232,4 +239,4 @@ def strategy(plugin: str, configured: ScoringStrategy | None) -> Strategy:
     problem = (
         "no shape" if configured.type == "RequestedToCapacityRatio" else f"type {configured.type!r}"
     )
-    raise unusable_args(plugin, f"scoringStrategy: {problem}")
+    raise invalid_args_error(plugin, f"scoringStrategy: {problem}")

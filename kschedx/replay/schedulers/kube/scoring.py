@@ -20,7 +20,7 @@ from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.engine.attempt import Scores
 from kschedx.replay.engine.plugin import MAX_NODE_SCORE, CycleError, ScorePlugin
 from kschedx.replay.schedulers.kube.profile import Profile
-from kschedx.replay.schedulers.kube.wording import WITHOUT_PRESCORE
+from kschedx.replay.schedulers.kube.wording import MISSING_PRESCORE_ERRORS
 
 _MIN_FEASIBLE_NODES: Final = 100
 _MIN_PERCENTAGE_OF_NODES: Final = 5
@@ -31,7 +31,7 @@ A node's load is its allocatable and requested resources.
 """
 
 
-def nodes_sought(nodes: int, percentage: int | None) -> int:
+def feasible_nodes_to_find(nodes: int, percentage: int | None) -> int:
     """Return how many feasible nodes the real scheduler looks for before it stops.
 
     `percentage` is the percentageOfNodesToScore setting. If it is None or 0, it is derived from
@@ -58,7 +58,7 @@ def score_nodes(
         if plugin.needs_prescore and plugin.name not in prescored:
             raise CycleError(
                 f'running Score plugins: plugin "{plugin.name}" failed with: '
-                f"{WITHOUT_PRESCORE[plugin.name]}"
+                f"{MISSING_PRESCORE_ERRORS[plugin.name]}"
             )
         state = plugin.prepare_score(pod, cluster, nodes)
         if state is None:  # the plugin does not apply to this pod

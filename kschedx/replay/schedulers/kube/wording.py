@@ -19,7 +19,7 @@ from kschedx.replay.engine.causes import claims, neighbours, never_tried, placem
 from kschedx.replay.engine.causes.cause import Cause, FilterFailed, NotModelled, SnapshotLacks
 from kschedx.replay.engine.traces import PluginResult
 
-NO_NODES: Final = "no nodes available to schedule pods"
+NO_NODES_MESSAGE: Final = "no nodes available to schedule pods"
 _SPREAD_TEXT: Final = "node(s) didn't match pod topology spread constraints"
 _AFFINITY_TEXT: Final = "node(s) didn't match pod affinity rules"
 _NOTHING_TO_BIND_TEXT: Final = "node(s) didn't find available persistent volumes to bind"
@@ -30,7 +30,7 @@ def _name_in_key(key: str) -> str:
     return key.partition("/")[2]
 
 
-def _not_satisfying_text(cause: placement.NodesNotSatisfying) -> str:
+def _not_satisfying_text(cause: placement.ExcludedByPreFilter) -> str:
     names = " ".join(cause.plugins)
     if not cause.simultaneously:
         return f"node(s) didn't satisfy plugin(s) [{names}]"
@@ -85,8 +85,8 @@ _FIXED_TEXTS: Final[Mapping[type[Cause], str]] = {
     placement.EnforcedAffinityMismatch: "node(s) didn't match scheduler-enforced node affinity",
     placement.AffinityTermsConflict: "pod affinity terms conflict",
     neighbours.AffinityLabelMissing: _AFFINITY_TEXT,
-    neighbours.NoPodToBeNear: _AFFINITY_TEXT,
-    neighbours.PodToBeApartFrom: "node(s) didn't match pod anti-affinity rules",
+    neighbours.PodAffinityNotMet: _AFFINITY_TEXT,
+    neighbours.PodAntiAffinityConflict: "node(s) didn't match pod anti-affinity rules",
     neighbours.RepelledByPod: "node(s) didn't satisfy existing pods anti-affinity rules",
     neighbours.SpreadLabelMissing: f"{_SPREAD_TEXT} (missing required label)",
     neighbours.SkewTooLarge: _SPREAD_TEXT,
@@ -120,7 +120,7 @@ _TEXT_BUILDERS: Final[Mapping[type[Cause], Callable[[Any, Release], str]]] = {
     ),
     placement.UntoleratedTaint: _taint_text,
     placement.FeatureNotDeclared: _features_text,
-    placement.NodesNotSatisfying: lambda cause, _: _not_satisfying_text(cause),
+    placement.ExcludedByPreFilter: lambda cause, _: _not_satisfying_text(cause),
     neighbours.AffinityUnreadable: lambda cause, _: (
         f"parsing pod: {cause.old_complaint or cause.complaint}"
     ),
@@ -159,7 +159,7 @@ _TEXT_BUILDERS: Final[Mapping[type[Cause], Callable[[Any, Release], str]]] = {
 """Functions that build the scheduler messages whose text is not fixed."""
 
 
-def text_of(cause: Cause, release: Release) -> str:
+def scheduler_message(cause: Cause, release: Release) -> str:
     """Return the scheduler's text for one cause, in this release."""
     kind = type(cause)
     if kind in _FIXED_TEXTS:
@@ -167,14 +167,14 @@ def text_of(cause: Cause, release: Release) -> str:
     if kind in _TEXT_BUILDERS:
         return _TEXT_BUILDERS[kind](cause, release)
     # The remaining causes are about DRA devices. Their module is imported late, for a fast start.
-    from kschedx.replay.schedulers.kube.devices.wording import TEXTS
+    from kschedx.replay.schedulers.kube.devices.wording import DEVICE_TEXT_BUILDERS
 
-    return TEXTS[kind](cause, release)
+    return DEVICE_TEXT_BUILDERS[kind](cause, release)
 
 
-def texts_of(verdict: PluginResult, release: Release) -> list[str]:
+def scheduler_messages(verdict: PluginResult, release: Release) -> list[str]:
     """Return the scheduler's messages for one plugin's rejection, in order, without duplicates."""
-    return list({text_of(cause, release): None for cause in verdict.causes})
+    return list({scheduler_message(cause, release): None for cause in verdict.causes})
 
 
 def fit_error(
@@ -208,7 +208,7 @@ def fit_error(
     return f"{text} {tail}" if tail else text
 
 
-WITHOUT_PREFILTER: Final[Mapping[str, str]] = {
+MISSING_PREFILTER_ERRORS: Final[Mapping[str, str]] = {
     "DynamicResources": "not found",
     "InterPodAffinity": 'error reading "PreFilterInterPodAffinity" from cycleState: not found',
     "NodeDeclaredFeatures": (
@@ -222,7 +222,7 @@ WITHOUT_PREFILTER: Final[Mapping[str, str]] = {
 }
 """The error of each plugin's Filter if the profile has disabled the plugin's PreFilter."""
 
-WITHOUT_PRESCORE: Final[Mapping[str, str]] = {
+MISSING_PRESCORE_ERRORS: Final[Mapping[str, str]] = {
     "InterPodAffinity": 'failed to read "PreScoreInterPodAffinity" from cycleState: not found',
     "PodTopologySpread": 'error reading "PreScorePodTopologySpread" from cycleState: not found',
     "TaintToleration": 'failed to read "PreScoreTaintToleration" from cycleState: not found',

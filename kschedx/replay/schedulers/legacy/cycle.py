@@ -24,16 +24,16 @@ from kschedx.replay.engine.queue import Rank
 from kschedx.replay.engine.rules import HypotheticalRules
 from kschedx.replay.engine.scheduler import Ability, PodByPodScheduler
 from kschedx.replay.engine.traces import PluginResult
-from kschedx.replay.schedulers.kube.wording import NO_NODES, fit_error
+from kschedx.replay.schedulers.kube.wording import NO_NODES_MESSAGE, fit_error
 from kschedx.replay.schedulers.legacy.decision_cache import LegacyDecisions
 from kschedx.replay.schedulers.legacy.policy import Priorities, ResolvedPolicy
-from kschedx.replay.schedulers.legacy.preemption import dry_run, is_worth_trying, preempt
+from kschedx.replay.schedulers.legacy.preemption import dry_run, is_worth_preempting_on, preempt
 from kschedx.replay.schedulers.legacy.queue import LegacyQueue
-from kschedx.replay.schedulers.legacy.rules import PredicateRules, assume_resolved
+from kschedx.replay.schedulers.legacy.rules import PredicateRules, rules_without_claim_errors
 from kschedx.replay.schedulers.legacy.unknown_fields import unknown_fields
 from kschedx.replay.schedulers.legacy.wording import (
     aggregate_error,
-    error_in,
+    cycle_error_in,
     is_legacy_reason,
     join_errors,
     texts_of,
@@ -61,7 +61,9 @@ class LegacyScheduler(PodByPodScheduler):
 
     def not_modelled(self, pod: PodView) -> tuple[str, ...]:
         """Return the names of the extenders that filter, score or preempt. None is called."""
-        return tuple(extender.name for extender in self.policy.extenders if extender.points)
+        return tuple(
+            extender.name for extender in self.policy.extenders if extender.extension_points
+        )
 
     def unknown_fields(self, pod: PodView) -> tuple[str, ...]:
         return tuple(unknown_fields(pod.pod))
@@ -78,7 +80,7 @@ class LegacyScheduler(PodByPodScheduler):
 
     def hypothetical_rules(self, pod: PodView, cluster: ClusterView) -> HypotheticalRules:
         """Return the predicates as they would apply if the errors of the pod's claims were gone."""
-        return assume_resolved(self.policy, pod, cluster, self.scheduler_names)
+        return rules_without_claim_errors(self.policy, pod, cluster, self.scheduler_names)
 
     def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
         return any(rule.reads_beyond_node(pod, cluster) for rule in self.policy.predicates)
@@ -109,17 +111,19 @@ class LegacyScheduler(PodByPodScheduler):
             return replace(attempt, held=never_tried, message=", ".join(texts_of(never_tried)))
         predicates = self.rules(pod, cluster)
         if predicates.rejection is not None:  # a claim is missing or is being deleted
-            return _fail(attempt, predicates.rejection, error_in(predicates.rejection))
+            return _fail(attempt, predicates.rejection, cycle_error_in(predicates.rejection))
         if not cluster.nodes:
-            return replace(attempt, message=NO_NODES)
+            return replace(attempt, message=NO_NODES_MESSAGE)
 
         run_all_predicates = every_rule or self.policy.always_check_all_predicates
         attempt = replace(attempt, traces=predicates.traces(cluster, every=run_all_predicates))
         reported = [predicates.reported_verdicts(trace) for trace in attempt.traces.values()]
         # An error of a predicate on one node fails the whole cycle, even if other nodes fit.
-        errors = [verdict for verdicts in reported for verdict in verdicts if error_in(verdict)]
+        errors = [
+            verdict for verdicts in reported for verdict in verdicts if cycle_error_in(verdict)
+        ]
         if errors:
-            return _fail(attempt, errors[0], join_errors(map(error_in, errors)))
+            return _fail(attempt, errors[0], join_errors(map(cycle_error_in, errors)))
         if attempt.feasible:
             return self._score(attempt, cluster)
         if attempt.outcome is FilterResult.NOT_CHECKED:
@@ -133,7 +137,9 @@ class LegacyScheduler(PodByPodScheduler):
         preemption = None
         if dry_runs:
             nodes_to_try = tuple(
-                name for name, trace in attempt.traces.items() if is_worth_trying(predicates, trace)
+                name
+                for name, trace in attempt.traces.items()
+                if is_worth_preempting_on(predicates, trace)
             )
             preemption = preempt(predicates, cluster, nodes_to_try, dry_run)
         return replace(attempt, message=message, preemption=preemption)

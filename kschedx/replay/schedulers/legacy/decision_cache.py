@@ -25,16 +25,16 @@ from kschedx.replay.engine.decision import Decision, decision_of, sort_by_count
 from kschedx.replay.engine.scheduler import Decisions, Scheduler
 from kschedx.replay.engine.traces import NodeTrace
 from kschedx.replay.schedulers.legacy.preemption import (
-    DryRun,
+    DryRunResult,
     ExhaustedBudgets,
     dry_run,
-    is_worth_trying,
+    is_worth_preempting_on,
     preempt,
 )
 from kschedx.replay.schedulers.legacy.rules import PredicateRules
-from kschedx.replay.schedulers.legacy.wording import error_in
+from kschedx.replay.schedulers.legacy.wording import cycle_error_in
 
-Prepare = Callable[[PodView, ClusterView], PredicateRules]
+PreparePredicates = Callable[[PodView, ClusterView], PredicateRules]
 """A function that prepares the predicates for one pod in one state of the cluster."""
 _MAX_CACHED_RESULTS: Final = 500_000
 """The cache is emptied when it has more results than this. Each entry has one result per node."""
@@ -49,7 +49,7 @@ entry for that state is worth keeping after the state has changed.
 class LegacyDecisions(Decisions):
     """The scheduling decisions for a simulation, with a cache for pods that fit no node."""
 
-    def __init__(self, scheduler: Scheduler, prepare: Prepare) -> None:
+    def __init__(self, scheduler: Scheduler, prepare: PreparePredicates) -> None:
         super().__init__(scheduler)
         self._prepare = prepare
         self._results: dict[tuple[str, str], list[_NodeResults]] = {}
@@ -105,7 +105,7 @@ class _NodeResults:
         """By node name: the predicate that rejects the pod, and reasons like "insufficient cpu"."""
         self._nodes_to_try: set[str] = set()
         """The nodes that reject the pod, and on which 1.11 would try preemption."""
-        self._dry_runs: dict[str, DryRun] = {}
+        self._dry_runs: dict[str, DryRunResult] = {}
         self.not_rejecting: set[str] = set()
         """The nodes that fit the pod, or whose result is an error or unknown."""
 
@@ -134,13 +134,17 @@ class _NodeResults:
 
     def _record(self, trace: NodeTrace) -> None:
         """Store the result of the predicates on one node."""
-        verdict = trace.first
-        if verdict is None or verdict.outcome <= FilterResult.NOT_CHECKED or error_in(verdict):
+        verdict = trace.reported_verdict
+        if (
+            verdict is None
+            or verdict.outcome <= FilterResult.NOT_CHECKED
+            or cycle_error_in(verdict)
+        ):
             self.not_rejecting.add(trace.node)
             return
         reasons = frozenset(cause.subject() for cause in verdict.causes)
         self._rejections[trace.node] = (verdict.plugin, reasons)
-        if is_worth_trying(self._predicates, trace):
+        if is_worth_preempting_on(self._predicates, trace):
             self._nodes_to_try.add(trace.node)
 
     def decide_unschedulable(self, cluster: ClusterView) -> Decision:
@@ -179,7 +183,7 @@ class _NodeResults:
 
     def _cached_dry_run(
         self, predicates: PredicateRules, node: NodeView, budgets: ExhaustedBudgets
-    ) -> DryRun:
+    ) -> DryRunResult:
         if node.name not in self._dry_runs:
             self._dry_runs[node.name] = dry_run(predicates, node, budgets)
         return self._dry_runs[node.name]

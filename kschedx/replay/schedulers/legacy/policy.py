@@ -25,10 +25,10 @@ from kschedx.model.api.scheduler_policy import (
     PredicatePolicy,
     PriorityPolicy,
     RequestedToCapacityRatioArguments,
+    invalid_policy_error,
     read_policy,
-    unusable_policy,
 )
-from kschedx.model.cluster.accounting import is_extended
+from kschedx.model.cluster.accounting import is_extended_resource
 from kschedx.replay.engine.plugin import FilterPlugin
 from kschedx.replay.schedulers.legacy.predicates.claims import CheckVolumeBinding
 from kschedx.replay.schedulers.legacy.predicates.disks import (
@@ -150,7 +150,7 @@ OPTIONAL_PRIORITIES: Final[Priorities] = _with_default_weight(
 
 API_VERSION: Final = "v1"
 KIND: Final = "Policy"
-MANDATORY: Final = frozenset({"CheckNodeCondition"})
+MANDATORY_PREDICATES: Final = frozenset({"CheckNodeCondition"})
 """Predicates that run even if a policy leaves them out."""
 
 _NEED_AN_ARGUMENT: Final = frozenset({NodeLabelPresence.name, ServiceAffinity.name})
@@ -184,14 +184,14 @@ def parse_policy(value: object, source: str = "scheduler policy") -> ResolvedPol
     if not isinstance(value, Mapping) or value.get("kind") != KIND:
         kind = value.get("kind") if isinstance(value, Mapping) else None
         actual_kind = f"a {kind}" if isinstance(kind, str) and kind else "something else"
-        raise unusable_policy(
+        raise invalid_policy_error(
             source,
             f"kube-scheduler 1.11 reads a {KIND}, and this is {actual_kind}",
             hint=f"give a file with kind: {KIND} and apiVersion: {API_VERSION}, or leave out "
             "--scheduler legacy",
         )
     if value.get("apiVersion") != API_VERSION:
-        raise unusable_policy(source, f"apiVersion is not {API_VERSION}")
+        raise invalid_policy_error(source, f"apiVersion is not {API_VERSION}")
     policy = read_policy(value, source)
     try:
         predicates = _resolve_predicates(policy.predicates)
@@ -200,7 +200,7 @@ def parse_policy(value: object, source: str = "scheduler policy") -> ResolvedPol
         )
         extenders = tuple(_resolve_extenders(policy.extenders))
     except ConfigurationError as error:
-        raise unusable_policy(source, str(error), error.hint) from None
+        raise invalid_policy_error(source, str(error), error.hint) from None
     ignored = [name for extender in extenders for name in extender.ignored_resources]
     if ignored:
         # Both predicates that check requests must skip the resources with ignoredByScheduler.
@@ -223,7 +223,7 @@ def _resolve_predicates(entries: Sequence[PredicatePolicy] | None) -> tuple[Filt
     if entries is None:
         return _DEFAULT_PREDICATES
     registered = {p.name: p for p in PREDICATES if p.name not in _NEED_AN_ARGUMENT}
-    chosen = {name: registered[name] for name in MANDATORY}
+    chosen = {name: registered[name] for name in MANDATORY_PREDICATES}
     for index, entry in enumerate(entries):
         if entry.argument is not None:
             _check_name(entry.name, f"predicates[{index}]")
@@ -311,7 +311,7 @@ def _resolve_shape(name: str, ratio: RequestedToCapacityRatioArguments) -> Utili
     """Return the function from utilization to score that the priority `name` configures."""
     points = tuple((point.utilization, point.score) for point in ratio.shape)
     shape = UtilizationShape(points)
-    if not shape.valid(MAX_PRIORITY):
+    if not shape.is_valid(MAX_PRIORITY):
         raise ConfigurationError(
             f"priority {name}: shape: utilization must rise from 0 to {MAX_UTILIZATION}, and score "
             f"lie within 0 to {MAX_PRIORITY}"
@@ -323,7 +323,7 @@ def _resolve_extenders(entries: Sequence[ExtenderConfig]) -> Iterator[Extender]:
     """Check a Policy's extenders and yield them. Raises ConfigurationError for an invalid one."""
     managed = [resource.name for entry in entries for resource in entry.managed_resources]
     for name in managed:
-        if not is_extended(name):
+        if not is_extended_resource(name):
             raise ConfigurationError(f"extenders: {name!r} is not an extended resource")
         if managed.count(name) > 1:
             raise ConfigurationError(f"extenders: resource {name} is managed twice")

@@ -15,7 +15,7 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.cluster.budgets import by_namespace
+from kschedx.model.cluster.budgets import index_budgets_by_namespace
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.views import ClusterView
@@ -29,12 +29,14 @@ from kschedx.replay.engine.candidates import (
 )
 from kschedx.replay.engine.causes.cause import Cause, FilterResult
 from kschedx.replay.engine.causes.legacy import UnhealthyNode
-from kschedx.replay.engine.causes.neighbours import AffinityLabelMissing, NoPodToBeNear
+from kschedx.replay.engine.causes.neighbours import AffinityLabelMissing, PodAffinityNotMet
 from kschedx.replay.engine.traces import NodeTrace
 from kschedx.replay.schedulers.legacy.go_sort import go_sorted
 from kschedx.replay.schedulers.legacy.rules import PredicateRules
 
-TERMINATING: Final = "a pod of lower priority is still terminating on the node that is held for it"
+VICTIMS_STILL_TERMINATING: Final = (
+    "a pod of lower priority is still terminating on the node that is held for it"
+)
 """The reason why a pod does not preempt again while its earlier victims are shutting down."""
 CRITERIA: Final[tuple[Criterion, ...]] = (
     ("no pod has to go", lambda candidate: not candidate.victims),
@@ -49,7 +51,7 @@ condition reports a shortage, such as OutOfDisk.
 """
 
 
-def might_help(cause: Cause) -> bool:
+def preemption_might_help(cause: Cause) -> bool:
     """Return whether kube-scheduler 1.11 tries preemption on a node rejected for this cause.
 
     It sometimes tries even though eviction cannot help, such as for unmet pod affinity.
@@ -57,7 +59,7 @@ def might_help(cause: Cause) -> bool:
     if isinstance(cause, UnhealthyNode):
         return cause.condition not in _UNRESOLVABLE_CONDITIONS
     return cause.outcome <= FilterResult.UNSCHEDULABLE or isinstance(
-        cause, AffinityLabelMissing | NoPodToBeNear
+        cause, AffinityLabelMissing | PodAffinityNotMet
     )
 
 
@@ -69,9 +71,9 @@ class ExhaustedBudgets:
     """
 
     def __init__(self, budgets: Mapping[str, PodDisruptionBudget]) -> None:
-        self._by_namespace = by_namespace(budgets)
+        self._by_namespace = index_budgets_by_namespace(budgets)
 
-    def violations(self, pod: PodView) -> tuple[str, ...]:
+    def violated_by(self, pod: PodView) -> tuple[str, ...]:
         """Return the keys of the exhausted budgets that evicting the pod would violate."""
         budgets = self._by_namespace[pod.namespace]
         # In 1.11, a pod without labels matches no budget, and an empty selector matches no pod.
@@ -86,20 +88,20 @@ class ExhaustedBudgets:
         )
 
 
-DryRun = PreemptionCandidate | NodeTrace | None
+DryRunResult = PreemptionCandidate | NodeTrace | None
 """The result of a dry run on one node. See `dry_run` for the meaning of the three cases."""
 
 
-def is_worth_trying(predicates: PredicateRules, trace: NodeTrace) -> bool:
+def is_worth_preempting_on(predicates: PredicateRules, trace: NodeTrace) -> bool:
     """Return whether 1.11 tries preemption on a node, given why it rejected the pod (`trace`)."""
-    return all(map(might_help, predicates.causes(trace)))
+    return all(map(preemption_might_help, predicates.causes(trace)))
 
 
 def preempt(
     predicates: PredicateRules,
     cluster: ClusterView,
     nodes_to_try: tuple[str, ...],
-    run_dry: Callable[[PredicateRules, NodeView, ExhaustedBudgets], DryRun],
+    run_dry: Callable[[PredicateRules, NodeView, ExhaustedBudgets], DryRunResult],
 ) -> Preemption:
     """Try preemption on each of the nodes named in `nodes_to_try`, and pick the best.
 
@@ -110,8 +112,8 @@ def preempt(
     if _awaits_victims(predicates.pod, cluster):
         return Preemption(
             eligible=False,
-            ineligible_reason=TERMINATING,
-            ineligible_cause=TERMINATING,
+            ineligible_reason=VICTIMS_STILL_TERMINATING,
+            ineligible_cause=VICTIMS_STILL_TERMINATING,
             tried_nodes=nodes_to_try,
             not_helpful=not_helpful,
         )
@@ -155,7 +157,7 @@ def _awaits_victims(pod: PodView, cluster: ClusterView) -> bool:
     )
 
 
-def dry_run(predicates: PredicateRules, node: NodeView, budgets: ExhaustedBudgets) -> DryRun:
+def dry_run(predicates: PredicateRules, node: NodeView, budgets: ExhaustedBudgets) -> DryRunResult:
     """Find the pods to evict from one node so that the pending pod fits there.
 
     Returns a PreemptionCandidate if eviction helps, and a NodeTrace with the remaining rejections
@@ -168,19 +170,19 @@ def dry_run(predicates: PredicateRules, node: NodeView, budgets: ExhaustedBudget
     # `states` is what the predicates have precomputed about the cluster's pods. It has to follow
     # every change to `trial_node`.
     trial_node = node.without(evictable)
-    states = predicates.after(predicates.states, node, removed=evictable)
+    states = predicates.states_after(predicates.states, node, removed=evictable)
     if predicates.outcome(states, trial_node) > FilterResult.NOT_CHECKED:
-        return predicates.trace_with(states, trial_node, every=True)
+        return predicates.trace_with_states(states, trial_node, every=True)
 
     # Go's sort is unstable, and its order of equal priorities decides who is evicted.
     by_priority = go_sorted(evictable, lambda pod: -pod.priority)
-    budgets_by_pod = {pod.key: budgets.violations(pod) for pod in by_priority}
+    budgets_by_pod = {pod.key: budgets.violated_by(pod) for pod in by_priority}
     victims: list[PodView] = []
     spared: list[PodView] = []
     # Pods whose eviction violates a budget are put back first, and come first among the victims.
     for other in sorted(by_priority, key=lambda pod: not budgets_by_pod[pod.key]):
         node_with_pod = trial_node.with_pod(other)
-        states_with_pod = predicates.after(states, node, added=(other,))
+        states_with_pod = predicates.states_after(states, node, added=(other,))
         if predicates.outcome(states_with_pod, node_with_pod) > FilterResult.NOT_CHECKED:
             victims.append(other)
         else:
@@ -189,7 +191,7 @@ def dry_run(predicates: PredicateRules, node: NodeView, budgets: ExhaustedBudget
             spared.append(other)
 
     violated = {pod.key: budgets_by_pod[pod.key] for pod in victims if budgets_by_pod[pod.key]}
-    not_checked = unchecked_rules(predicates.trace_with(states, trial_node, every=True))
+    not_checked = unchecked_rules(predicates.trace_with_states(states, trial_node, every=True))
     candidate = PreemptionCandidate(
         node.name, tuple(victims), len(violated), tuple(spared), violated
     )

@@ -13,7 +13,7 @@ from typing import ClassVar
 
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.replay.engine.queue import NodeEvent, PodChangeKind, PodEvent, QueuedPod, Seconds
-from kschedx.replay.schedulers.legacy.predicates.match_inter_pod_affinity import selects
+from kschedx.replay.schedulers.legacy.predicates.match_inter_pod_affinity import term_selects_pod
 from kschedx.replay.schedulers.shared.priority_queue import PriorityQueue
 
 
@@ -56,4 +56,4 @@ class LegacyQueue(PriorityQueue):
 
 
 def _has_required_affinity_for(pod: PodView, other: PodView) -> bool:
-    return any(selects(term, pod.namespace, other) for term in pod.affinity.required)
+    return any(term_selects_pod(term, pod.namespace, other) for term in pod.affinity.required)

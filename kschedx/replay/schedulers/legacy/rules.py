@@ -6,8 +6,8 @@ cpu. Some problems with a pod's claims are errors instead, which end the schedul
 nodes.
 
 Upstream: pkg/scheduler/core/generic_scheduler.go (v1.11.10), podFitsOnNode, addNominatedPods.
-Differences: none, but `assume_resolved` has no counterpart. After an error about a claim, the
-scheduler says nothing about the nodes.
+Differences: none, but `rules_without_claim_errors` has no counterpart. After an error about a
+claim, the scheduler says nothing about the nodes.
 """
 
 from collections.abc import Collection, Iterable
@@ -20,8 +20,11 @@ from kschedx.replay.engine.causes.cause import Cause, FilterResult, NotModelled
 from kschedx.replay.engine.rules import HypotheticalRules, IgnoredRejection, without_claims
 from kschedx.replay.engine.traces import NodeTrace, PluginResult
 from kschedx.replay.schedulers.legacy.policy import ResolvedPolicy
-from kschedx.replay.schedulers.legacy.predicates.claims import Claims, unusable_claim
-from kschedx.replay.schedulers.legacy.wording import error_in
+from kschedx.replay.schedulers.legacy.predicates.claims import (
+    ClaimRequirements,
+    find_unusable_claim,
+)
+from kschedx.replay.schedulers.legacy.wording import cycle_error_in
 from kschedx.replay.schedulers.shared.plugin_rules import PluginRules
 
 
@@ -48,7 +51,7 @@ class PredicateRules(PluginRules):
             for extender in policy.extenders
             if extender.filters
         )
-        claim_problem = unusable_claim(pod, cluster.snapshot)
+        claim_problem = find_unusable_claim(pod, cluster.snapshot)
         if claim_problem is not None:
             # This check comes before the predicates, so its verdict has no predicate's name.
             verdict = PluginResult("", (claim_problem,))
@@ -76,9 +79,9 @@ class PredicateRules(PluginRules):
     def failure(self) -> PluginResult | None:
         """The claim error that would abort the scheduling cycle, or None if there is none."""
         for predicate, state in zip(self.plugins, self.states, strict=True):
-            if isinstance(state, Claims):  # the predicate is CheckVolumeBinding
-                verdict = PluginResult(predicate.name, tuple(state.everywhere))
-                return self.rejection or (verdict if error_in(verdict) else None)
+            if isinstance(state, ClaimRequirements):  # the predicate is CheckVolumeBinding
+                verdict = PluginResult(predicate.name, tuple(state.problems_on_all_nodes))
+                return self.rejection or (verdict if cycle_error_in(verdict) else None)
         return self.rejection
 
     def reported_verdicts(self, trace: NodeTrace) -> Iterable[PluginResult]:
@@ -89,14 +92,14 @@ class PredicateRules(PluginRules):
         """
         if self.policy.always_check_all_predicates:
             return [v for v in trace.verdicts if v.outcome > FilterResult.NOT_CHECKED]
-        return () if trace.first is None else (trace.first,)
+        return () if trace.reported_verdict is None else (trace.reported_verdict,)
 
     def causes(self, trace: NodeTrace) -> Iterable[Cause]:
         """Return the reasons against a node that the real scheduler would report."""
         return [cause for verdict in self.reported_verdicts(trace) for cause in verdict.causes]
 
 
-def assume_resolved(
+def rules_without_claim_errors(
     policy: ResolvedPolicy, pod: PodView, cluster: ClusterView, served: Collection[str]
 ) -> HypotheticalRules:
     """Return the predicates that would apply to the pod if its claim errors were fixed.

@@ -27,8 +27,8 @@ The scheduler reports it together with a more specific message.
 _AFFINITY_TEXTS: Final[Mapping[type[Cause], str]] = {
     neighbours.RepelledByPod: "node(s) didn't satisfy existing pods anti-affinity rules",
     neighbours.AffinityLabelMissing: "node(s) didn't match pod affinity rules",
-    neighbours.NoPodToBeNear: "node(s) didn't match pod affinity rules",
-    neighbours.PodToBeApartFrom: "node(s) didn't match pod anti-affinity rules",
+    neighbours.PodAffinityNotMet: "node(s) didn't match pod affinity rules",
+    neighbours.PodAntiAffinityConflict: "node(s) didn't match pod anti-affinity rules",
 }
 """The specific message for each kind of pod affinity or anti-affinity failure."""
 _CONDITION_TEXTS: Final = {
@@ -90,7 +90,7 @@ _ERROR_TEXTS: Final[Mapping[type[Cause], str | Callable[[Any], str]]] = {
 """Messages for the causes that abort the whole cycle, regardless of the other nodes."""
 
 
-def error_in(verdict: PluginResult | None) -> str:
+def cycle_error_in(verdict: PluginResult | None) -> str:
     """Return the error message if the verdict aborts the whole scheduling cycle, otherwise ""."""
     if verdict is None:
         return ""

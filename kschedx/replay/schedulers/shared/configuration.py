@@ -79,7 +79,7 @@ class Extender(Record):
         return f"extender {self.url}"
 
     @property
-    def points(self) -> frozenset[str]:
+    def extension_points(self) -> frozenset[str]:
         """The scheduling steps that the extender takes part in: "filter", "score" or "preempt"."""
         affected = {"filter": self.filters, "score": self.scores, "preempt": self.preempts}
         return frozenset(point for point, is_affected in affected.items() if is_affected)

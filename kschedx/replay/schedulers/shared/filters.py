@@ -21,7 +21,7 @@ from kschedx.model.cluster.pod_view import PodView
 from kschedx.replay.engine.causes.placement import FailedRequirement, NodeAffinityMismatch
 from kschedx.replay.engine.causes.room import DiskInUse, HostPortTaken
 
-NODE_NAME: Final = "metadata.name"
+NODE_NAME_FIELD: Final = "metadata.name"
 """The only field of a node that `matchFields` can select."""
 
 
@@ -37,7 +37,7 @@ def _unmet_requirements(term: NodeTerm, node: NodeView) -> tuple[FailedRequireme
             )
     for written, parsed_field in zip(term.term.match_fields, term.fields, strict=False):
         field, must_equal, value = parsed_field
-        node_value = node.name if field == NODE_NAME else None
+        node_value = node.name if field == NODE_NAME_FIELD else None
         is_equal = (node_value or "") == value
         if is_equal is not must_equal:
             failed.append(
@@ -46,7 +46,9 @@ def _unmet_requirements(term: NodeTerm, node: NodeView) -> tuple[FailedRequireme
     return tuple(failed)
 
 
-def nearest_failure(terms: Sequence[NodeTerm], node: NodeView) -> tuple[FailedRequirement, ...]:
+def unmet_in_closest_term(
+    terms: Sequence[NodeTerm], node: NodeView
+) -> tuple[FailedRequirement, ...]:
     """Return the unmet requirements of the term that comes closest to matching the node.
 
     That is the term with the fewest unmet requirements. Invalid terms are skipped.
@@ -56,7 +58,9 @@ def nearest_failure(terms: Sequence[NodeTerm], node: NodeView) -> tuple[FailedRe
     )
 
 
-def mismatch(required: RequiredNodeAffinity, node: NodeView) -> Iterator[NodeAffinityMismatch]:
+def node_affinity_mismatch(
+    required: RequiredNodeAffinity, node: NodeView
+) -> Iterator[NodeAffinityMismatch]:
     """Yield a cause if the node fails the pod's nodeSelector or required node affinity.
 
     There is at most one cause, which lists the requirements that the node does not satisfy.
@@ -71,7 +75,7 @@ def mismatch(required: RequiredNodeAffinity, node: NodeView) -> Iterator[NodeAff
         if labels.get(key) != value
     )
     if terms is not None and not matches_any_term(terms, node.name, labels):
-        failed += nearest_failure(terms, node)
+        failed += unmet_in_closest_term(terms, node)
     yield NodeAffinityMismatch(failed, len(terms or ()))
 
 

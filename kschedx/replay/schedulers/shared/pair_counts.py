@@ -14,7 +14,7 @@ from typing import Generic, NamedTuple, TypeVar
 from kschedx.base.record import Record, field
 from kschedx.model.cluster.affinity import AffinityTerm
 from kschedx.replay.engine.causes.cause import Cause
-from kschedx.replay.engine.causes.neighbours import PodToBeApartFrom, RepelledByPod
+from kschedx.replay.engine.causes.neighbours import PodAntiAffinityConflict, RepelledByPod
 
 K = TypeVar("K", bound=str | tuple[str, ...])
 """The type of a topology key, and also of the label value that names a domain.
@@ -63,7 +63,7 @@ class PairCounts(Record, Generic[K]):
         """Return the number of matches in a domain. A pod that matches two terms counts twice."""
         return len(self.base.get(pair, ())) + self.changes.get(pair, 0)
 
-    def any_in(self, labels: Mapping[K, K]) -> bool:
+    def has_match_for_node(self, labels: Mapping[K, K]) -> bool:
         """Return whether any domain of the node with these labels has a match."""
         for key in self.keys:  # noqa: SIM110  # called for every node: a generator is slower
             if key in labels and self.count((key, labels[key])) > 0:
@@ -99,8 +99,8 @@ class PairCounts(Record, Generic[K]):
         )
 
 
-def conflicts(
-    cause: type[PodToBeApartFrom | RepelledByPod],
+def anti_affinity_conflicts(
+    cause: type[PodAntiAffinityConflict | RepelledByPod],
     counts: PairCounts[str],
     keys: Iterable[str],
     labels: Mapping[str, str],

@@ -61,7 +61,7 @@ class PluginRules(Rules):
             if type(plugin).update_state is not FilterPlugin.update_state and plugin.name in names
         )
 
-    def after(
+    def states_after(
         self,
         states: States,
         node: NodeView,
@@ -115,7 +115,7 @@ class PluginRules(Rules):
             return None
         for other in nominated:
             node = node.with_pod(other)
-            states = self.after(states, node, added=(other,))
+            states = self.states_after(states, node, added=(other,))
         return node, states
 
     def reuse_for(self, pod: PodView, cluster: ClusterView) -> Self:
@@ -144,11 +144,11 @@ class PluginRules(Rules):
         states = self.states
         if removed:
             node = node.without(removed)
-            states = self.after(states, node, removed=removed)
+            states = self.states_after(states, node, removed=removed)
         for other in added:
             node = node.with_pod(other)
-            states = self.after(states, node, added=(other,))
-        return self.trace_with(states, node, every=every)
+            states = self.states_after(states, node, added=(other,))
+        return self.trace_with_states(states, node, every=every)
 
     def traces(self, cluster: ClusterView, *, every: bool) -> Traces:
         if every and self.narrowed_to is None:
@@ -174,10 +174,10 @@ class PluginRules(Rules):
         nominated_nodes = (cluster.nodes[name] for name in self.nominated if name in cluster.nodes)
         return builder.build({node.name: self.trace(node) for node in nominated_nodes})
 
-    def trace_with(self, states: States, node: NodeView, *, every: bool) -> NodeTrace:
+    def trace_with_states(self, states: States, node: NodeView, *, every: bool) -> NodeTrace:
         """Run the filters on a node using the given plugin states, and return their verdicts.
 
-        The states may come from `after`, which adds or removes pods. If `every` is true, the
+        The states may come from `states_after`, which adds or removes pods. If `every` is true, the
         filters continue after the first rejection.
         """
         # As upstream, filter twice. The pod must fit with the node's nominated pods. It must also
@@ -196,11 +196,11 @@ class PluginRules(Rules):
     def trace_or_failure(self, states: States, node: NodeView, *, every: bool) -> NodeTrace:
         """Run the filters on a node and return their verdicts.
 
-        Unlike `trace_with`, this does not raise a plugin's error. The error counts as a rejection
-        of the node instead.
+        Unlike `trace_with_states`, this does not raise a plugin's error. The error counts as a
+        rejection of the node instead.
         """
         try:
-            return self.trace_with(states, node, every=every)
+            return self.trace_with_states(states, node, every=every)
         except CycleError as error:
             failed = FilterFailed(str(error), error.cause)
             return NodeTrace(node.name, (PluginResult(error.plugin, (failed,)),))

@@ -22,7 +22,7 @@ class UtilizationShape(Record):
     points: tuple[tuple[int, int], ...]
     """Pairs of (utilization in percent, score), in order of rising utilization."""
 
-    def valid(self, max_score: int) -> bool:
+    def is_valid(self, max_score: int) -> bool:
         """Return whether the points form a valid shape.
 
         There must be at least one point. Utilizations must increase and lie between 0 and 100.
@@ -36,7 +36,7 @@ class UtilizationShape(Record):
             and all(0 <= score <= max_score for _, score in self.points)
         )
 
-    def at(self, utilization: int) -> int:
+    def score_at(self, utilization: int) -> int:
         """Return the score at this utilization in percent, with upstream's rounding."""
         left, left_score = self.points[0]
         if utilization <= left:
@@ -50,11 +50,11 @@ class UtilizationShape(Record):
             left_score = right_score
         return left_score
 
-    def of(self, requested: int, capacity: int) -> int:
+    def score_usage(self, requested: int, capacity: int) -> int:
         """Return the score for using `requested` of `capacity`. No capacity counts as full."""
         if capacity == 0 or requested > capacity:
-            return self.at(MAX_UTILIZATION)
-        return self.at(requested * MAX_UTILIZATION // capacity)
+            return self.score_at(MAX_UTILIZATION)
+        return self.score_at(requested * MAX_UTILIZATION // capacity)
 
 
 def _divide_towards_zero(dividend: int, divisor: int) -> int:

@@ -28,17 +28,17 @@ class Agenda:
         self._jobs_taken = 0
 
     @classmethod
-    def of_starving(cls, session: Session) -> Self:
+    def of_starving_jobs(cls, session: Session) -> Self:
         """Return an agenda of the "starving" jobs, with their pending tasks that have no gate.
 
         A job is starving if the plugins let it evict other pods to get more resources.
         """
         agenda = cls(session)
         for job in session.jobs.values():
-            if not session.skips(job):
+            if not session.skips_job(job):
                 agenda.add_queue(job.queue)
                 if session.job_starving(job):
-                    agenda.add_tasks(job, job.ungated())
+                    agenda.add_tasks(job, job.ungated_pending())
         return agenda
 
     def add_queue(self, name: str) -> None:

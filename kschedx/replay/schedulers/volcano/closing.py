@@ -17,9 +17,9 @@ from typing import Final
 from kschedx.base.record import Record, field, replace
 from kschedx.model.api.volcano import PodGroupCondition, PodGroupStatus
 from kschedx.replay.schedulers.volcano.jobs import (
-    COMPLETED,
-    HOLDING,
-    SCHEDULED,
+    ALLOCATED_STATUSES,
+    COMPLETED_STATUSES,
+    SCHEDULED_STATUSES,
     JobInfo,
     Task,
     TaskStatus,
@@ -42,7 +42,7 @@ class UnschedulableCondition(Record):
     """The node that is also written to the pod's status.nominatedNodeName, if any."""
 
 
-class Closing(Record):
+class WrittenStatuses(Record):
     """The statuses that a session writes to its PodGroups and pods."""
 
     groups: Mapping[str, PodGroupStatus] = field(default_factory=dict)
@@ -53,7 +53,7 @@ class Closing(Record):
     """Volcano's status message for each job, by job key."""
 
 
-def close(session: Session) -> Closing:
+def close_session(session: Session) -> WrittenStatuses:
     """Close the session, and return the statuses and conditions that it writes."""
     groups: dict[str, PodGroupStatus] = {}
     pods: dict[str, UnschedulableCondition] = {}
@@ -78,7 +78,7 @@ def close(session: Session) -> Closing:
             pod_condition = replace(pod_condition, message=pod_condition.message or job_message)
             if _changes_pod_status(task, pod_condition):
                 pods[task.key] = pod_condition
-    return Closing(groups, pods, messages)
+    return WrittenStatuses(groups, pods, messages)
 
 
 def _job_message(job: JobInfo, errors: Mapping[str, str]) -> str:
@@ -151,11 +151,15 @@ def _gang_condition(job: JobInfo, job_message: str) -> PodGroupCondition | None:
     # A job that is below its minimum only because its pods are shutting down is not unschedulable.
     terminating = _count_terminating(job)
     waiting = job.by_status[TaskStatus.PENDING] or job.by_status[TaskStatus.PIPELINED]
-    if terminating and not waiting and job.count(SCHEDULED) + terminating >= job.min_available:
+    if (
+        terminating
+        and not waiting
+        and job.count(SCHEDULED_STATUSES) + terminating >= job.min_available
+    ):
         return None
     # Tasks that had found a node before the gang's placement was undone do not count as missing.
     undone = sum(
-        task.last is not None and task.last.status in HOLDING
+        task.last is not None and task.last.status in ALLOCATED_STATUSES
         for task in job.by_status[TaskStatus.PENDING].values()
     )
     missing = job.min_available - job.ready_count - undone
@@ -198,9 +202,9 @@ def _phase(job: JobInfo, *, unschedulable: bool) -> str:
     """
     if job.by_status[TaskStatus.RUNNING] and unschedulable:
         return "Unknown"  # Volcano's phase for a gang that runs only in part
-    scheduled = job.count(SCHEDULED) + _count_terminating(job)
+    scheduled = job.count(SCHEDULED_STATUSES) + _count_terminating(job)
     if scheduled >= job.min_available:
-        return "Completed" if scheduled == job.count(COMPLETED) else "Running"
+        return "Completed" if scheduled == job.count(COMPLETED_STATUSES) else "Running"
     return "Inqueue" if job.phase == "Inqueue" else "Pending"
 
 

@@ -18,7 +18,7 @@ from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, field
 from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.model.api.core import ConfigMap
-from kschedx.model.api.optional import VOLCANO_MAP
+from kschedx.model.api.optional import VOLCANO_CONFIG_MAP
 from kschedx.model.api.release import parse_release
 from kschedx.model.api.volcano import ACTIONS, PLUGINS
 from kschedx.model.snapshot.files.convert import BOOLEAN_WORDS
@@ -30,7 +30,7 @@ from kschedx.replay.schedulers.shared.configuration import (
     mappings_in,
 )
 
-KUBERNETES: Final = parse_release("1.36", {})
+KUBERNETES_RELEASE: Final = parse_release("1.36", {})
 """The Kubernetes release whose filter and score plugins this version of Volcano contains."""
 
 
@@ -65,9 +65,9 @@ class Switch(enum.Enum):
     HIERARCHY = "enableHierarchy"
 
 
-_DEFAULT_HINT: Final = f"expected what ConfigMap {VOLCANO_MAP} holds: actions and tiers"
+_DEFAULT_HINT: Final = f"expected what ConfigMap {VOLCANO_CONFIG_MAP} holds: actions and tiers"
 """The hint for a configuration error that has no hint of its own."""
-GANG: Final = "gang"
+GANG_ACTION_PREFIX: Final = "gang"
 """The name prefix of the actions gangpreempt and gangreclaim.
 
 These actions evict pods to make room for a whole PodGroup.
@@ -153,7 +153,7 @@ class VolcanoConfiguration(Record):
     """The arguments of each action, by action name."""
     assumed: str = ""
     """The reason why the default configuration was assumed; empty if the real one is known."""
-    ignored: tuple[str, ...] = ()
+    ignored_keys: tuple[str, ...] = ()
     """Keys that the real scheduler ignores, such as "tiers[0].plugins[1].enableJobOder"."""
 
     def plugin(self, name: str) -> PluginOption | None:
@@ -184,7 +184,7 @@ class VolcanoConfiguration(Record):
         return frozenset(texts)
 
     @property
-    def may_refuse(self) -> tuple[str, ...]:
+    def unmodelled_blockers(self) -> tuple[str, ...]:
         """Unmodelled actions and plugins that could keep a pod pending.
 
         If there are any, the real scheduler may not place a pod that kschedx places.
@@ -195,12 +195,12 @@ class VolcanoConfiguration(Record):
     def not_modelled(self) -> tuple[str, ...]:
         """The names of the configured actions and plugins that kschedx does not model."""
         plugins = (p.name for tier in self.tiers for p in tier if p.name not in PLUGINS)
-        return tuple(dict.fromkeys((*self.gang_evictions, *plugins)))
+        return tuple(dict.fromkeys((*self.gang_eviction_actions, *plugins)))
 
     @property
-    def gang_evictions(self) -> tuple[str, ...]:
+    def gang_eviction_actions(self) -> tuple[str, ...]:
         """The configured gangpreempt and gangreclaim actions, which are not modelled."""
-        return tuple(action for action in self.actions if action.startswith(GANG))
+        return tuple(action for action in self.actions if action.startswith(GANG_ACTION_PREFIX))
 
 
 def parse_configuration(
@@ -238,15 +238,15 @@ def is_configuration(value: object) -> bool:
     )
 
 
-def settings_of(config_map: ConfigMap | None) -> VolcanoConfiguration:
+def configuration_from_config_map(config_map: ConfigMap | None) -> VolcanoConfiguration:
     """Return the configuration in Volcano's ConfigMap.
 
     If that is missing or invalid, return the default, with the reason in `assumed`.
     """
     if config_map is None:
-        return VolcanoConfiguration(assumed=f"ConfigMap {VOLCANO_MAP} was not read")
+        return VolcanoConfiguration(assumed=f"ConfigMap {VOLCANO_CONFIG_MAP} was not read")
     try:
-        return parse_text(configured_text(config_map.data), VOLCANO_MAP)
+        return parse_text(configured_text(config_map.data), VOLCANO_CONFIG_MAP)
     except KschedxError as error:
         return VolcanoConfiguration(assumed=error.message)
 
@@ -275,7 +275,7 @@ def _parse_document(value: object) -> VolcanoConfiguration:
         action_arguments = Arguments(as_mapping(action.get("arguments"), f"{path}.arguments"))
         arguments.setdefault(as_name(action.get("name"), path), action_arguments)
     actions = _parse_actions(document.get("actions"))
-    return VolcanoConfiguration(actions, tuple(tiers), arguments, ignored=tuple(ignored))
+    return VolcanoConfiguration(actions, tuple(tiers), arguments, ignored_keys=tuple(ignored))
 
 
 def _parse_actions(value: object) -> tuple[str, ...]:

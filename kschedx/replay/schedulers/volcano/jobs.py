@@ -21,8 +21,8 @@ from kschedx.model.cluster.accounting import pod_requests
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.replay.schedulers.volcano.resources import Resources
 
-PREEMPTABLE: Final = "volcano.sh/preemptable"
-PRIORITY: Final = "volcano.sh/task-priority"
+PREEMPTABLE_KEY: Final = "volcano.sh/preemptable"
+PRIORITY_ANNOTATION: Final = "volcano.sh/task-priority"
 QUEUE_GATE: Final = "scheduling.volcano.sh/queue-allocation-gate"
 """The scheduling gate that Volcano itself sets and removes."""
 _TRUE_WORDS: Final = frozenset(("1", "t", "T", "true", "TRUE", "True"))
@@ -51,16 +51,21 @@ class TaskStatus(enum.Enum):
     __hash__ = object.__hash__  # faster than Enum's own, which is written in Python
 
 
-HOLDING: Final = frozenset(
+ALLOCATED_STATUSES: Final = frozenset(
     (TaskStatus.BOUND, TaskStatus.BINDING, TaskStatus.RUNNING, TaskStatus.ALLOCATED)
 )
 """The statuses in which a task's resources count as allocated. Upstream: AllocatedStatus."""
-READY: Final = (*HOLDING, TaskStatus.SUCCEEDED)
+READY_STATUSES: Final = (*ALLOCATED_STATUSES, TaskStatus.SUCCEEDED)
 """The statuses in which a task counts towards its job's `minMember`."""
-SCHEDULED: Final = (TaskStatus.RUNNING, TaskStatus.BOUND, TaskStatus.FAILED, TaskStatus.SUCCEEDED)
+SCHEDULED_STATUSES: Final = (
+    TaskStatus.RUNNING,
+    TaskStatus.BOUND,
+    TaskStatus.FAILED,
+    TaskStatus.SUCCEEDED,
+)
 """The statuses that count as scheduled when the PodGroup's phase is computed."""
-COMPLETED: Final = (TaskStatus.FAILED, TaskStatus.SUCCEEDED)
-EVICTABLE: Final = frozenset((TaskStatus.BOUND, TaskStatus.RUNNING))
+COMPLETED_STATUSES: Final = (TaskStatus.FAILED, TaskStatus.SUCCEEDED)
+EVICTABLE_STATUSES: Final = frozenset((TaskStatus.BOUND, TaskStatus.RUNNING))
 """The statuses in which the preempt action may evict a task."""
 
 
@@ -107,12 +112,12 @@ class Task:
         """The pod's PodGroup; None if it has none that the session knows."""
         self.role = meta.annotations.get(TASK_ANNOTATION) or meta.labels.get(TASK_ANNOTATION, "")
         """The part that the pod plays in its job, such as "worker"; may be empty."""
-        self.priority = _task_priority(meta.annotations.get(PRIORITY), spec.priority)
+        self.priority = _task_priority(meta.annotations.get(PRIORITY_ANNOTATION), spec.priority)
         self.request = Resources.of_request(
             pod_requests(pod, view.accounting, use_status=False, pod_level=False)
         )
         self.best_effort = self.request.empty
-        preemptable = meta.annotations.get(PREEMPTABLE, meta.labels.get(PREEMPTABLE))
+        preemptable = meta.annotations.get(PREEMPTABLE_KEY, meta.labels.get(PREEMPTABLE_KEY))
         self.preemptable = preemptable is None or preemptable in _TRUE_WORDS
         self.never_preempts = spec.preemption_policy == PREEMPT_NEVER
         gates = {gate.name for gate in spec.scheduling_gates}
@@ -183,9 +188,9 @@ class JobInfo:
         self.queue = queue
         self.priority = priority
         self.min_available = spec.min_member
-        self.role_min: Mapping[str, int] = spec.min_task_member
+        self.role_minimums: Mapping[str, int] = spec.min_task_member
         """The minimum number of tasks for each role, such as "worker"."""
-        self.role_total = sum(spec.min_task_member.values())
+        self.role_minimum_sum = sum(spec.min_task_member.values())
         """The sum of the roles' minimums."""
         self.created = group.metadata.creation_timestamp or ""
         self.phase = group.status.phase
@@ -197,7 +202,7 @@ class JobInfo:
         self.by_status: dict[TaskStatus, dict[str, Task]] = {status: {} for status in TaskStatus}
         """The job's tasks, by status and then by UID."""
         self.allocated = Resources()
-        """The total requests of the tasks whose status is in `HOLDING`."""
+        """The total requests of the tasks whose status is in `ALLOCATED_STATUSES`."""
         self.pending_best_effort = 0
         """The number of pending tasks that request no resources."""
 
@@ -212,7 +217,7 @@ class JobInfo:
     def _count_task(self, task: Task) -> None:
         """Add the task to `by_status` and to the totals, according to its current status."""
         self.by_status[task.status][task.uid] = task
-        if task.status in HOLDING:
+        if task.status in ALLOCATED_STATUSES:
             self.allocated.add(task.request)
         elif task.status is TaskStatus.PENDING and task.best_effort:
             self.pending_best_effort += 1
@@ -220,7 +225,7 @@ class JobInfo:
     def update(self, task: Task, status: TaskStatus) -> None:
         """Change the status of one of the job's tasks, and keep the totals in step."""
         del self.by_status[task.status][task.uid]
-        if task.status in HOLDING:
+        if task.status in ALLOCATED_STATUSES:
             self.allocated.sub(task.request)
         elif task.status is TaskStatus.PENDING and task.best_effort:
             self.pending_best_effort -= 1
@@ -233,14 +238,14 @@ class JobInfo:
     def pending(self) -> list[Task]:
         return list(self.by_status[TaskStatus.PENDING].values())
 
-    def ungated(self) -> list[Task]:
+    def ungated_pending(self) -> list[Task]:
         """Return the pending tasks that have no scheduling gate."""
         return [task for task in self.pending() if not task.gated]
 
     @property
     def ready_count(self) -> int:
         """The number of tasks that are allocated, binding, bound, running or succeeded."""
-        return self.count(READY)
+        return self.count(READY_STATUSES)
 
     @property
     def ready(self) -> bool:
@@ -258,9 +263,9 @@ class JobInfo:
     @property
     def elastic(self) -> Resources:
         """The resources that the job holds beyond its `minResources`."""
-        return self.allocated.exceeding(self.min_resources or Resources())
+        return self.allocated.excess_over(self.min_resources or Resources())
 
-    def without_gated(self, resources: Resources) -> Resources:
+    def minus_gated_requests(self, resources: Resources) -> Resources:
         """Return `resources` minus the resource requests of the job's gated pods.
 
         A pod is gated if it has a scheduling gate other than Volcano's own `queue-allocation-gate`.
@@ -276,7 +281,7 @@ class JobInfo:
                         remainder.scalars[name] = max(remainder.scalars[name] - value, 0.0)
         return remainder
 
-    def lacking_role(
+    def role_below_minimum(
         self, statuses: Iterable[TaskStatus], *, best_effort_too: bool = False
     ) -> str | None:
         """Return a task role, such as "worker", that has fewer tasks than its minimum, or None.
@@ -285,14 +290,14 @@ class JobInfo:
         resource requests count as well. The minimums of the roles are ignored if their sum exceeds
         the PodGroup's `minMember`.
         """
-        if not self.role_min or self.min_available < self.role_total:
+        if not self.role_minimums or self.min_available < self.role_minimum_sum:
             return None
         counts = Counter(
             task.role for status in statuses for task in self.by_status[status].values()
         )
         if best_effort_too:
             counts.update(task.role for task in self.pending() if task.best_effort)
-        for role, minimum in self.role_min.items():
+        for role, minimum in self.role_minimums.items():
             if counts[role] < minimum:
                 return role
         return None

@@ -89,9 +89,9 @@ class NodeInfo:
         room = self.future_idle
         for victim in victims:
             room.add(victim.request)
-        return request.within(room)
+        return request.fits_within(room)
 
-    def lacks(self, request: Resources) -> list[str]:
+    def lacking_resources(self, request: Resources) -> list[str]:
         """Return the names of the resources that the node lacks for this request.
 
         The request is compared with `future_idle`, so resources of terminating pods count as free.

@@ -16,19 +16,19 @@ from kschedx.replay.engine.batch import Batch, BatchEviction, Group, GroupMember
 from kschedx.replay.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.replay.engine.causes.never_tried import SchedulingGated
 from kschedx.replay.engine.causes.queues import (
-    BeyondDeserved,
     ClusterFull,
     GroupIncomplete,
     GroupNotAdmitted,
     OtherMemberFailed,
     QueueMissing,
     QueueOverused,
+    QueueShareExceeded,
     RoomNotFreeYet,
 )
-from kschedx.replay.schedulers.volcano.closing import Closing
-from kschedx.replay.schedulers.volcano.jobs import HOLDING, JobInfo, Task, TaskStatus
+from kschedx.replay.schedulers.volcano.closing import WrittenStatuses
+from kschedx.replay.schedulers.volcano.jobs import ALLOCATED_STATUSES, JobInfo, Task, TaskStatus
 from kschedx.replay.schedulers.volcano.plugins.queues import QueueAccount
-from kschedx.replay.schedulers.volcano.resources import Resources, unit_amount
+from kschedx.replay.schedulers.volcano.resources import Resources, to_kschedx_units
 from kschedx.replay.schedulers.volcano.session import Session
 
 _PENDING = "Pending"
@@ -79,10 +79,10 @@ def _queue_state(
                 for task in job.pending():
                     requested.add(task.request)
         return replace(state, allocated=allocated.amounts(), request=requested.amounts())
-    limit = account.at_most if may_borrow else account.deserved
+    limit = account.hard_limit if may_borrow else account.deserved
     return replace(
         state,
-        at_most=account.at_most.amounts(),
+        at_most=account.hard_limit.amounts(),
         deserved=account.deserved.amounts(),
         limit=limit.amounts(),
         allocated=account.allocated.amounts(),
@@ -92,7 +92,7 @@ def _queue_state(
     )
 
 
-def batch_of(session: Session, closing: Closing, queues: dict[str, QueueState]) -> Batch:
+def batch_of(session: Session, closing: WrittenStatuses, queues: dict[str, QueueState]) -> Batch:
     """Collect the results of a finished Volcano session in a Batch, which reports read.
 
     `queues` holds the state of each queue before the session, as returned by `queue_states`.
@@ -100,7 +100,7 @@ def batch_of(session: Session, closing: Closing, queues: dict[str, QueueState]) 
     groups = {job.key: _group_result(job, session, closing) for job in session.jobs.values()}
     queues_read = session.cluster.snapshot.read(Queue)
     # Volcano silently ignores a PodGroup whose queue does not exist. The Batch says so instead.
-    for key, group in session.ignored.items():
+    for key, group in session.groups_without_queue.items():
         missing: Cause = QueueMissing(group.spec.queue)
         if not queues_read:
             missing = SnapshotLacks.named("Queue", group.spec.queue)
@@ -130,8 +130,8 @@ def batch_of(session: Session, closing: Closing, queues: dict[str, QueueState]) 
         ),
         by_chance=session.by_chance,
         not_modelled=(*session.configuration.not_modelled, *unmodelled_features),
-        may_refuse=(*session.configuration.may_refuse, *unmodelled_features),
-        may_evict=session.configuration.gang_evictions,
+        may_refuse=(*session.configuration.unmodelled_blockers, *unmodelled_features),
+        may_evict=session.configuration.gang_eviction_actions,
         assumed=session.configuration.assumed,
     )
 
@@ -147,9 +147,9 @@ def _unmodelled_features(session: Session) -> Iterator[str]:
         yield "queues below other queues"
 
 
-def _group_result(job: JobInfo, session: Session, closing: Closing) -> Group:
+def _group_result(job: JobInfo, session: Session, closing: WrittenStatuses) -> Group:
     """Return a PodGroup's state after the session, with the causes that keep it from starting."""
-    enqueue_refusal = session.refused.get(job.key)
+    enqueue_refusal = session.enqueue_refusals.get(job.key)
     phase = closing.groups[job.key].phase
     waits: list[Cause] = []
     if enqueue_refusal is None and phase not in ("Running", "Completed"):
@@ -178,7 +178,7 @@ def _was_skipped_with_its_queue(job: JobInfo, session: Session) -> bool:
     if not job.pending() or job.queue not in session.overused_queues:
         return False
     was_tried = bool(session.fit_errors.get(job.key)) or any(
-        uid in session.held_back or task.last is not None for uid, task in job.tasks.items()
+        uid in session.queue_refusals or task.last is not None for uid, task in job.tasks.items()
     )
     return not was_tried
 
@@ -228,17 +228,21 @@ def _why_not_started(
     `status` is the status to report, which differs from `task.status` if, for example, the task's
     placement was undone. Rejections by individual nodes are not included.
     """
-    is_bound = task.node and task.status in HOLDING and task.status is not TaskStatus.ALLOCATED
+    is_bound = (
+        task.node and task.status in ALLOCATED_STATUSES and task.status is not TaskStatus.ALLOCATED
+    )
     if is_bound:
         return
     if task.status in (TaskStatus.SUCCEEDED, TaskStatus.FAILED, TaskStatus.RELEASING):
         return
     placed_count = sum(
-        member.status in HOLDING or member.status is TaskStatus.PIPELINED or member.last is not None
+        member.status in ALLOCATED_STATUSES
+        or member.status is TaskStatus.PIPELINED
+        or member.last is not None
         for member in job.tasks.values()
     )
     failed_pods = [job.tasks[uid].key for uid in session.fit_errors.get(job.key, ())]
-    queue_refusal = session.held_back.get(task.uid)
+    queue_refusal = session.queue_refusals.get(task.uid)
     if task.gated:
         yield SchedulingGated(tuple(gate.name for gate in task.view.pod.spec.scheduling_gates))
     elif job.not_enqueued:
@@ -259,10 +263,10 @@ def _blame_full_cluster(cause: Cause, session: Session) -> Cause:
     A BeyondDeserved cause ("the queue would exceed its share") becomes ClusterFull if the share is
     the whole cluster for every lacking resource. Other causes are returned unchanged.
     """
-    if not isinstance(cause, BeyondDeserved):
+    if not isinstance(cause, QueueShareExceeded):
         return cause
     for shortage in cause.shortages:
-        cluster_total = unit_amount(shortage.resource, session.total.get(shortage.resource))
+        cluster_total = to_kschedx_units(shortage.resource, session.total.get(shortage.resource))
         if shortage.limit < cluster_total:
             return cause
     return ClusterFull(cause.shortages)

@@ -20,10 +20,10 @@ from kschedx.replay.engine.plugin import CycleError
 from kschedx.replay.engine.traces import NodeTrace, PluginResult
 from kschedx.replay.schedulers.volcano.jobs import Task
 from kschedx.replay.schedulers.volcano.nodes import NodeInfo
-from kschedx.replay.schedulers.volcano.resources import unit_amount
+from kschedx.replay.schedulers.volcano.resources import to_kschedx_units
 from kschedx.replay.schedulers.volcano.session import Session
 
-Test = Callable[[Session, Task, NodeInfo], tuple[PluginResult, ...]]
+NodeCheck = Callable[[Session, Task, NodeInfo], tuple[PluginResult, ...]]
 """A function that checks a task against a node and returns the rejections, if any."""
 _Role = tuple[str, str]
 """The tasks of one job that have the same role, as (job key, role)."""
@@ -36,7 +36,7 @@ class NodeSearch:
     role, such as "worker".
     """
 
-    def __init__(self, session: Session, test: Test) -> None:
+    def __init__(self, session: Session, test: NodeCheck) -> None:
         self._session = session
         self._filter = test
         self._rejections_by_role: dict[_Role | None, Mapping[str, NodeTrace]] = {}
@@ -79,7 +79,7 @@ class NodeSearch:
         rejections = self._cached_rejections(task, filter_shape)
 
         def score(node: NodeInfo) -> float | None:
-            if node.name in rejections or not task.request.within(node.idle):
+            if node.name in rejections or not task.request.fits_within(node.idle):
                 return None
             return session.node_score(task, node) + uniform_score
 
@@ -101,7 +101,7 @@ class NodeSearch:
 
     def _cached_rejections(self, task: Task, shape: Hashable) -> Mapping[str, NodeTrace]:
         """Return the rejections on all nodes by node name, filtering only the changed nodes."""
-        return self._session.cache.of_each_node(
+        return self._session.cache.results_by_node(
             (self._filter, shape), partial(self._rejection, task)
         )
 
@@ -126,13 +126,13 @@ def filter_with_resources(session: Session, task: Task, node: NodeInfo) -> tuple
 
     The plugins' predicates run only if the node has enough free resources.
     """
-    lacking = node.lacks(task.request)
+    lacking = node.lacking_resources(task.request)
     if not lacking:
         return session.predicate(task, node)
     name = lacking[0]  # Volcano reports only the first resource that is lacking
-    total = unit_amount(name, node.allocatable.get(name))
-    free = unit_amount(name, node.future_idle.get(name))
-    requested = unit_amount(name, task.request.get(name))
+    total = to_kschedx_units(name, node.allocatable.get(name))
+    free = to_kschedx_units(name, node.future_idle.get(name))
+    requested = to_kschedx_units(name, task.request.get(name))
     return (
         PluginResult("allocate", (InsufficientResource(name, requested, total - free, total),)),
     )
@@ -144,7 +144,7 @@ def filter_for_eviction(session: Session, task: Task, node: NodeInfo) -> tuple[P
     The result is empty if the task passes all predicates, or if evictions might make it pass.
     """
     verdicts = session.predicate(task, node)
-    return verdicts if unresolvable(verdicts) else ()
+    return verdicts if is_unresolvable(verdicts) else ()
 
 
 def nodes_with_idle_resources(
@@ -154,7 +154,7 @@ def nodes_with_idle_resources(
     request = task.request
     # The function itself is part of the key, to keep its results apart from those of others.
     cache_key = nodes_with_idle_resources, request.key
-    fits = session.cache.of_each_node(cache_key, lambda node: request.within(node.idle))
+    fits = session.cache.results_by_node(cache_key, lambda node: request.fits_within(node.idle))
     return [node for node in nodes if fits[node.name]]
 
 
@@ -162,10 +162,12 @@ def fits_future_idle(session: Session, task: Task) -> Mapping[str, bool]:
     """Return, by node name, whether the task fits once terminating pods are gone."""
     request = task.request
     cache_key = fits_future_idle, request.key
-    return session.cache.of_each_node(cache_key, lambda node: request.within(node.future_idle))
+    return session.cache.results_by_node(
+        cache_key, lambda node: request.fits_within(node.future_idle)
+    )
 
 
-def unresolvable(verdicts: Iterable[PluginResult]) -> bool:
+def is_unresolvable(verdicts: Iterable[PluginResult]) -> bool:
     """Return whether any verdict is a rejection that eviction cannot resolve."""
     return any(verdict.outcome is FilterResult.UNRESOLVABLE for verdict in verdicts)
 
@@ -191,7 +193,7 @@ def _break_tie(session: Session, task: Task, best_names: Sequence[str]) -> NodeI
     return session.nodes[best_names[0]]
 
 
-def by_score(
+def nodes_sorted_by_score(
     session: Session, task: Task, nodes: Sequence[NodeInfo], wanted: Callable[[NodeInfo], bool]
 ) -> list[NodeInfo]:
     """Return the nodes for which `wanted` is true, the highest score for the task first.

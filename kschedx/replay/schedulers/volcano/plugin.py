@@ -176,6 +176,6 @@ SWITCHES: Final[Mapping[str, Switch | None]] = {
 """The switch in a plugin's configuration that enables each callback; None if it is always on."""
 
 
-def registers(plugin: VolcanoPlugin, callback: str) -> bool:
+def defines_callback(plugin: VolcanoPlugin, callback: str) -> bool:
     """Return whether the plugin defines this callback."""
     return getattr(type(plugin), callback) is not getattr(VolcanoPlugin, callback)

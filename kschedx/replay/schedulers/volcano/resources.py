@@ -128,7 +128,7 @@ class Resources:
         scalars = {name: value * factor for name, value in self.scalars.items()}
         return Resources(self.cpu * factor, self.memory * factor, scalars)
 
-    def exceeding(self, other: Resources) -> Resources:
+    def excess_over(self, other: Resources) -> Resources:
         """Return the amounts by which these resources exceed `other`, or 0 where they do not."""
         return Resources(
             max(self.cpu - other.cpu, 0.0),
@@ -141,7 +141,7 @@ class Resources:
         scalars = {name: value for name, value in self.scalars.items() if value}
         return Resources(self.cpu, self.memory, scalars)
 
-    def within(self, other: Resources) -> bool:
+    def fits_within(self, other: Resources) -> bool:
         """Return whether no amount exceeds that in `other`. A missing resource counts as 0."""
         if not (self.cpu < other.cpu + TOLERANCE and self.memory < other.memory + TOLERANCE):
             return False
@@ -150,7 +150,7 @@ class Resources:
             value < limits.get(name, 0.0) + TOLERANCE for name, value in self.scalars.items()
         )
 
-    def lacking(self, limit: Resources, request: Resources) -> list[str]:
+    def names_over_limit(self, limit: Resources, request: Resources) -> list[str]:
         """Return the names of the resources in which this object exceeds `limit`.
 
         Only resources that `request` asks for are compared, and the pod count is ignored.
@@ -205,7 +205,7 @@ class Resources:
         """Whether no resource has a positive amount. The number of pods is ignored."""
         return not any(value >= TOLERANCE for name, value in self.items() if name != PODS)
 
-    def same(self, other: Resources) -> bool:
+    def equals_exactly(self, other: Resources) -> bool:
         """Return whether all amounts equal those in `other` exactly, without tolerance."""
         return (
             self.cpu == other.cpu and self.memory == other.memory and self.scalars == other.scalars
@@ -217,14 +217,14 @@ class Resources:
         Infinite amounts are left out, and so are scalars whose amount is 0.
         """
         finite = {
-            name: unit_amount(name, value)
+            name: to_kschedx_units(name, value)
             for name, value in self.items()
             if abs(value) != float("inf")
         }
         return {name: value for name, value in finite.items() if value or name in (CPU, MEMORY)}
 
 
-def unit_amount(name: str, value: float) -> int:
+def to_kschedx_units(name: str, value: float) -> int:
     """Convert a Volcano amount to kschedx's units: cpu in millicores, the rest in whole units.
 
     A share such as 1.5 GPUs is rounded down, as no pod can use the fraction.

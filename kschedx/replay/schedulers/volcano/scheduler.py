@@ -34,8 +34,8 @@ from kschedx.replay.schedulers.volcano.actions.backfill import backfill
 from kschedx.replay.schedulers.volcano.actions.enqueue import enqueue
 from kschedx.replay.schedulers.volcano.actions.preempt import preempt
 from kschedx.replay.schedulers.volcano.actions.reclaim import reclaim
-from kschedx.replay.schedulers.volcano.closing import Closing, close
-from kschedx.replay.schedulers.volcano.configuration import KUBERNETES, VolcanoConfiguration
+from kschedx.replay.schedulers.volcano.closing import WrittenStatuses, close_session
+from kschedx.replay.schedulers.volcano.configuration import KUBERNETES_RELEASE, VolcanoConfiguration
 from kschedx.replay.schedulers.volcano.jobs import group_of
 from kschedx.replay.schedulers.volcano.outcome import batch_of, queue_states
 from kschedx.replay.schedulers.volcano.session import Session
@@ -55,20 +55,20 @@ not model.
 """
 
 
-def run(session: Session) -> Closing:
+def run_actions(session: Session) -> WrittenStatuses:
     """Run the configured actions in order, then close the session."""
     for name in session.configuration.actions:
         action = ACTIONS.get(name)
         if action is not None:
             action(session)
-    return close(session)
+    return close_session(session)
 
 
 class _SessionResult(Record):
     """The results of a session, with the cluster that it ran on."""
 
     cluster: ClusterView
-    closing: Closing
+    closing: WrittenStatuses
     batch: Batch
 
 
@@ -81,7 +81,7 @@ class VolcanoScheduler(Scheduler):
     retry = "every second"
 
     def __init__(self, configuration: VolcanoConfiguration) -> None:
-        self.accounting = Accounting.of(KUBERNETES)
+        self.accounting = Accounting.of(KUBERNETES_RELEASE)
         self.configuration = configuration
         self.configured_texts = configuration.texts
         self._last_result: _SessionResult | None = None
@@ -93,7 +93,7 @@ class VolcanoScheduler(Scheduler):
         if self._last_result is None or self._last_result.cluster is not cluster:
             session = Session(cluster, self.configuration, on_progress)
             queues = queue_states(session)
-            closing = run(session)
+            closing = run_actions(session)
             self._last_result = _SessionResult(cluster, closing, batch_of(session, closing, queues))
         return self._last_result
 

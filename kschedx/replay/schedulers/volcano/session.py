@@ -27,7 +27,7 @@ from kschedx.replay.schedulers.volcano.configuration import Tier, VolcanoConfigu
 from kschedx.replay.schedulers.volcano.heap import Heap
 from kschedx.replay.schedulers.volcano.jobs import JobInfo, Task
 from kschedx.replay.schedulers.volcano.nodes import NodeInfo
-from kschedx.replay.schedulers.volcano.plugin import SWITCHES, VolcanoPlugin, registers
+from kschedx.replay.schedulers.volcano.plugin import SWITCHES, VolcanoPlugin, defines_callback
 from kschedx.replay.schedulers.volcano.plugins.admission import Overcommit, Sla
 from kschedx.replay.schedulers.volcano.plugins.order import Conformance, Drf, Gang, Priority
 from kschedx.replay.schedulers.volcano.plugins.predicates import Predicates
@@ -70,9 +70,9 @@ class Session(SessionState):
         self.on_progress = on_progress
         self.fit_errors: dict[str, dict[str, FitErrors]] = {}
         """The reasons why a task fits no node, by job key and then by task UID."""
-        self.refused: dict[str, Cause] = {}
+        self.enqueue_refusals: dict[str, Cause] = {}
         """The reason why a job was not enqueued, by job key."""
-        self.held_back: dict[str, Cause] = {}
+        self.queue_refusals: dict[str, Cause] = {}
         """Why a task's queue refused it resources, such as a used-up share, by task UID."""
         self.overused_queues: set[str] = set()
         """Names of the queues that the allocate action skipped because they were overused."""
@@ -111,7 +111,7 @@ class Session(SessionState):
             plugins.append(plugin)
             for name, switch in SWITCHES.items():
                 is_enabled = switch is None or option.enabled(switch)
-                if is_enabled and registers(plugin, name):
+                if is_enabled and defines_callback(plugin, name):
                     callbacks[name].append(getattr(plugin, name))
         for name, methods in callbacks.items():
             self._callbacks_by_tier[name].append(methods)
@@ -197,7 +197,7 @@ class Session(SessionState):
         answers = (callback(job) for callback in self._callbacks["job_valid"])
         return next((cause for cause in answers if cause is not None), None)
 
-    def skips(self, job: JobInfo) -> bool:
+    def skips_job(self, job: JobInfo) -> bool:
         """Return whether actions skip the job because it is invalid or has not been enqueued."""
         return job.not_enqueued or self.job_valid(job) is not None
 
@@ -333,7 +333,7 @@ class Session(SessionState):
         if shape is None:
             node_scores: Mapping[str, float] = {node.name: score_node(node) for node in nodes}
         else:
-            node_scores = self.cache.of_each_node(("node_order", shape), score_node)
+            node_scores = self.cache.results_by_node(("node_order", shape), score_node)
         scores = {node.name: node_scores[node.name] for node in nodes}
         for callback in self._callbacks["batch_node_order"]:
             batch_scores = callback(task, nodes)

@@ -52,7 +52,7 @@ def set_status(session: Session, task: Task, status: TaskStatus, node: str | Non
         session.cache.invalidate(new_node)
 
 
-def release(session: Session, task: Task) -> None:
+def unassign(session: Session, task: Task) -> None:
     """Remove the task from its node and make it pending again."""
     session.notify_deallocated(task)
     set_status(session, task, TaskStatus.PENDING, "")
@@ -96,7 +96,7 @@ class Statement:
         if self.session.notify_allocated(task):
             self._steps.append(_Step(status, task))
             return True
-        release(self.session, task)
+        unassign(self.session, task)
         return False
 
     def merge(self, other: Statement) -> None:
@@ -135,5 +135,5 @@ class Statement:
                 set_status(self.session, task, TaskStatus.RUNNING)
                 self.session.notify_allocated(task)
             else:
-                release(self.session, task)
+                unassign(self.session, task)
         self._steps = []

@@ -23,11 +23,11 @@ from kschedx.replay.engine.causes.evictions import (
     SystemPod,
 )
 from kschedx.replay.schedulers.volcano.actions import preempt, reclaim
-from kschedx.replay.schedulers.volcano.configuration import GANG
-from kschedx.replay.schedulers.volcano.jobs import EVICTABLE, JobInfo, Task
+from kschedx.replay.schedulers.volcano.configuration import GANG_ACTION_PREFIX
+from kschedx.replay.schedulers.volcano.jobs import EVICTABLE_STATUSES, JobInfo, Task
 from kschedx.replay.schedulers.volcano.nodes import NodeInfo
-from kschedx.replay.schedulers.volcano.placing import unresolvable
-from kschedx.replay.schedulers.volcano.plugin import SWITCHES, VolcanoPlugin, registers
+from kschedx.replay.schedulers.volcano.placing import is_unresolvable
+from kschedx.replay.schedulers.volcano.plugin import SWITCHES, VolcanoPlugin, defines_callback
 from kschedx.replay.schedulers.volcano.session import Session
 
 
@@ -44,14 +44,14 @@ def victims_for(session: Session, job: JobInfo) -> Iterator[BatchVictim]:
         return
     may_reclaim = session.preemptive(session.queues[job.queue], task) is None
     for node in session.nodes.values():
-        if unresolvable(session.predicate(task, node)):
+        if is_unresolvable(session.predicate(task, node)):
             continue
         same_queue, other_queues = _tasks_of_other_jobs(node, job)
         for action, callback, tasks in (
-            (preempt.REASON, "preemptable", same_queue),
-            (reclaim.REASON, "reclaimable", other_queues),
+            (preempt.ACTION_NAME, "preemptable", same_queue),
+            (reclaim.ACTION_NAME, "reclaimable", other_queues),
         ):
-            if f"{GANG}{action}" in session.configuration.actions:
+            if f"{GANG_ACTION_PREFIX}{action}" in session.configuration.actions:
                 # gangpreempt and gangreclaim are not modelled, so these pods' fate is unknown.
                 continue
             candidates = [other for other in tasks if _may_evict(session, task, other, action)]
@@ -60,7 +60,7 @@ def victims_for(session: Session, job: JobInfo) -> Iterator[BatchVictim]:
                 causes: tuple[Cause, ...] = ()
                 if action not in session.configuration.actions:
                     causes = (ActionNotConfigured(action),)
-                elif action == reclaim.REASON and not may_reclaim and victim in candidates:
+                elif action == reclaim.ACTION_NAME and not may_reclaim and victim in candidates:
                     causes = (NoRoomForQueue(job.queue),)
                 elif victim.uid not in evictable_uids:
                     causes = (_why_protected(session, task, victim, action, candidates),)
@@ -78,7 +78,7 @@ def _tasks_of_other_jobs(node: NodeInfo, job: JobInfo) -> tuple[list[Task], list
     same_queue: list[Task] = []
     other_queues: list[Task] = []
     for task in node.tasks.values():
-        if task.job is None or task.job is job or task.status not in EVICTABLE:
+        if task.job is None or task.job is job or task.status not in EVICTABLE_STATUSES:
             continue
         if task.job.queue == job.queue:
             same_queue.append(task)
@@ -89,7 +89,7 @@ def _tasks_of_other_jobs(node: NodeInfo, job: JobInfo) -> tuple[list[Task], list
 
 def _may_evict(session: Session, task: Task, victim: Task, action: str) -> bool:
     """Return whether the victim passes the action's own checks, before any plugin is asked."""
-    if action == preempt.REASON:
+    if action == preempt.ACTION_NAME:
         return preempt.may_evict(task, victim, within_job=False)
     return reclaim.may_evict(session, task, victim)
 
@@ -107,9 +107,9 @@ def _why_protected(
     assert job is not None
     if not victim.preemptable:
         return NotPreemptable()
-    if action == reclaim.REASON and not session.queues[victim_job.queue].spec.reclaimable:
+    if action == reclaim.ACTION_NAME and not session.queues[victim_job.queue].spec.reclaimable:
         return QueueNotReclaimable(victim_job.queue)
-    callback = "preemptable" if action == preempt.REASON else "reclaimable"
+    callback = "preemptable" if action == preempt.ACTION_NAME else "reclaimable"
     cause_by_plugin: dict[str, Cause] = {
         "conformance": SystemPod(),
         "priority": PriorityNotLower(victim_job.priority, job.priority),
@@ -131,5 +131,5 @@ def _victim_plugins(session: Session, callback: str) -> Iterator[VolcanoPlugin]:
         for plugin in tier:
             option = session.configuration.plugin(plugin.name)
             is_enabled = option is not None and (switch is None or option.enabled(switch))
-            if is_enabled and registers(plugin, callback):
+            if is_enabled and defines_callback(plugin, callback):
                 yield plugin

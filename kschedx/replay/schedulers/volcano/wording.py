@@ -15,15 +15,15 @@ from typing import Self
 from kschedx.base.record import Record, field
 from kschedx.replay.engine.causes.room import TooManyPods
 from kschedx.replay.engine.traces import NodeTrace, PluginResult
-from kschedx.replay.schedulers.kube.wording import texts_of
-from kschedx.replay.schedulers.volcano.configuration import KUBERNETES
+from kschedx.replay.schedulers.kube.wording import scheduler_messages
+from kschedx.replay.schedulers.volcano.configuration import KUBERNETES_RELEASE
 
 
 def _messages_of(verdict: PluginResult) -> list[str]:
     """Return the verdict's messages. All but that for the pod limit are kube-scheduler's."""
     if any(isinstance(cause, TooManyPods) for cause in verdict.causes):
         return ["node(s) pod number exceeded"]
-    return texts_of(verdict, KUBERNETES)
+    return scheduler_messages(verdict, KUBERNETES_RELEASE)
 
 
 class ReasonCache:
@@ -52,25 +52,29 @@ class FitErrors(Record):
 
     traces: Mapping[str, NodeTrace] = field(default_factory=dict)
     """The rejections on each node, by node name."""
-    head: str = ""
+    custom_prefix: str = ""
     """Text that replaces "0/N nodes are unavailable" at the start of the message."""
-    every: str = ""
+    common_reason: str = ""
     """The message for a task that is rejected on all nodes for the same reason; otherwise empty."""
 
     @classmethod
-    def everywhere(cls, nodes: Iterable[str], verdict: PluginResult) -> Self:
+    def on_all_nodes(cls, nodes: Iterable[str], verdict: PluginResult) -> Self:
         """Create the errors for a task that is rejected before any node is evaluated."""
-        texts = ", ".join(texts_of(verdict, KUBERNETES))
+        texts = ", ".join(scheduler_messages(verdict, KUBERNETES_RELEASE))
         message = f"plugin {verdict.plugin} pre-predicates failed {texts}"
-        return cls({name: NodeTrace(name, (verdict,)) for name in nodes}, every=message)
+        return cls({name: NodeTrace(name, (verdict,)) for name in nodes}, common_reason=message)
 
     def text(self, cache: ReasonCache | None = None) -> str:
         """Return the whole message, with the number of nodes for each reason."""
         cache = cache or ReasonCache()
-        prefix = self.head or f"0/{len(self.traces)} nodes are unavailable"
+        prefix = self.custom_prefix or f"0/{len(self.traces)} nodes are unavailable"
         if not self.traces:
             return prefix
-        counts = {self.every: len(self.traces)} if self.every else cache.count(self.traces.values())
+        counts = (
+            {self.common_reason: len(self.traces)}
+            if self.common_reason
+            else cache.count(self.traces.values())
+        )
         # As upstream, these are sorted as strings, so "10 ..." comes before "2 ...".
         reasons = sorted(f"{count} {reason}" for reason, count in counts.items())
         return f"{prefix}: {', '.join(reasons)}."

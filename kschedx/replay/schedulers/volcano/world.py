@@ -122,7 +122,7 @@ class SessionCache:
             yield from dict.fromkeys(self._changes[position:])
         self._positions[cache_key] = len(self._changes)
 
-    def of_each_node(
+    def results_by_node(
         self, cache_key: Hashable, compute: Callable[[NodeInfo], T | None]
     ) -> Mapping[str, T]:
         """Return the results of `compute(node)` that are not None, by node name, in any order.
@@ -144,7 +144,7 @@ class SessionCache:
     ) -> Mapping[float, Set[str]]:
         """Return the names of the nodes, grouped by `score(node)`, where that is not None.
 
-        Results are cached as in `of_each_node`.
+        Results are cached as in `results_by_node`.
         """
         scores = self._results[cache_key]
         groups = self._groups[cache_key]
@@ -161,7 +161,7 @@ class SessionCache:
         return groups
 
 
-OPEN: Final = "Open"
+QUEUE_OPEN: Final = "Open"
 """The state of a queue that accepts jobs."""
 
 
@@ -171,7 +171,7 @@ class SessionState:
     def __init__(self, cluster: ClusterView) -> None:
         self.cluster = cluster
         """The cluster as it was when the session opened."""
-        self.kube = SessionCluster(cluster)
+        self.kube_view = SessionCluster(cluster)
         """The changing cluster, in the form that kube-scheduler's plugins read."""
         self.nodes = {name: NodeInfo(view) for name, view in cluster.nodes.items()}
         self.positions = {name: index for index, name in enumerate(self.nodes)}
@@ -183,7 +183,7 @@ class SessionState:
             self.total.add(node.allocatable)
         self.jobs: dict[str, JobInfo] = {}
         """The PodGroups that take part in the session, by "namespace/name"."""
-        self.ignored: dict[str, PodGroup] = {}
+        self.groups_without_queue: dict[str, PodGroup] = {}
         """PodGroups whose queue does not exist, by "namespace/name"."""
         self.cache = SessionCache(self.nodes)
         self._read_groups()
@@ -216,7 +216,7 @@ class SessionState:
         for key, group in snapshot.all(PodGroup).items():
             queue = group.spec.queue or DEFAULT_QUEUE
             if queue not in self.queues:
-                self.ignored[key] = group
+                self.groups_without_queue[key] = group
                 continue
             # A job's priority comes from its PodGroup alone, and not from its pods.
             priority = priority_by_class.get(group.spec.priority_class_name, default_priority)

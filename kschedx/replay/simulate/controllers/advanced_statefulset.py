@@ -19,10 +19,10 @@ from kschedx.model.ecosystem.pod_replacement import ADVANCED_STATEFUL_SET
 from kschedx.replay.engine.causes.simulation import Unknown
 from kschedx.replay.simulate.controllers.facts import OutsideWait
 from kschedx.replay.simulate.controllers.kruise import (
-    assumptions_of,
-    blocked_state,
+    blocking_hook_state,
     hook_wait,
-    needs_recreation,
+    kruise_assumptions,
+    update_in_place_or_request_deletion,
 )
 from kschedx.replay.simulate.controllers.operator_order import Slot, next_deletions
 from kschedx.replay.simulate.controllers.statefulset import StatefulSetController, StatefulSetSync
@@ -45,9 +45,9 @@ class _AdvancedSync(StatefulSetSync):
 
     def unavailable(self, live: LivePod | None) -> bool:
         """Whether the pod is missing, terminating, held by a lifecycle hook, or not available."""
-        if live is None or live.terminating or blocked_state(self.world, live):
+        if live is None or live.terminating or blocking_hook_state(self.world, live):
             return True
-        return not self.available(live)
+        return not self.is_available(live)
 
     def update(self) -> None:
         """Update the next outdated pods of a rolling update, in place or by deleting them."""
@@ -63,7 +63,9 @@ class _AdvancedSync(StatefulSetSync):
         slots = []
         for index in reversed(range(min(self.spec.replicas, len(world.store.pods)))):
             live = self.current_pod(index)
-            needs_update = live is not None and index >= self.spec.partition and self.outdated(live)
+            needs_update = (
+                live is not None and index >= self.spec.partition and self.is_outdated(live)
+            )
             if live is not None and self.unavailable(live):
                 # A slot looks only at readiness, so a Ready pod that is unavailable, as during
                 # minReadySeconds, is passed to it as not Ready.
@@ -72,14 +74,14 @@ class _AdvancedSync(StatefulSetSync):
 
         unordered = item.rolling_update.unordered_update
         for live in list(next_deletions(slots, rules)):
-            if blocked_state(world, live) == PREPARING_DELETE:
+            if blocking_hook_state(world, live) == PREPARING_DELETE:
                 continue  # its deletion has begun, and waits for the preDelete hook
             if unordered is not None and unordered.priority_strategy is not None:
                 world.not_checked[str(self.owner)] = Unknown.NOT_MODELLED.of("its priorityStrategy")
             policy = item.pod_update_policy
-            revision = self.revision(live)
+            revision = self.revision_of(live)
             # This call also makes the update in place, if that is possible.
-            if needs_recreation(world, live, policy, self.revisions, revision):
+            if update_in_place_or_request_deletion(world, live, policy, self.revisions, revision):
                 world.delete(live.key, why="its revision is old")
 
 
@@ -89,12 +91,12 @@ class AdvancedStatefulSetController(StatefulSetController):
     sync_type: ClassVar[type[StatefulSetSync]] = _AdvancedSync
 
     def stated_assumptions(self) -> Iterator[str]:
-        return assumptions_of(self.world, self.item)
+        return kruise_assumptions(self.world, self.item)
 
     def outside_wait(self) -> OutsideWait | None:
         return hook_wait(self.world, self.owner)
 
-    def held_by(self, old: Sequence[LivePod], *, healthy: bool) -> str:
+    def why_update_is_held(self, old: Sequence[LivePod], *, healthy: bool) -> str:
         if healthy and self.item.paused:
             return "the StatefulSet is paused"
-        return super().held_by(old, healthy=healthy)
+        return super().why_update_is_held(old, healthy=healthy)

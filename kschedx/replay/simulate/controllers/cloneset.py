@@ -34,15 +34,15 @@ from kschedx.replay.simulate.controllers.controller import cap_pods_to_create, r
 from kschedx.replay.simulate.controllers.deletion_order import DeletionOrder
 from kschedx.replay.simulate.controllers.facts import Basis, OutsideWait
 from kschedx.replay.simulate.controllers.kruise import (
-    assumptions_of,
-    blocked_state,
+    blocking_hook_state,
     hook_wait,
+    kruise_assumptions,
     lifecycle_state,
-    needs_recreation,
+    update_in_place_or_request_deletion,
 )
 from kschedx.replay.simulate.controllers.revisions import RevisionController, Revisions
 from kschedx.replay.simulate.controllers.statefulset_claims import (
-    claims_of,
+    claim_names_of,
     ensure_claims,
     with_claims,
 )
@@ -94,7 +94,7 @@ class CloneSetPlan(Record, kw_only=True):
     """How many of the existing pods may be unavailable. Surge pods raise this limit."""
 
 
-def plan_of(item: CloneSet, pods: Sequence[CountedPod]) -> CloneSetPlan:
+def plan_sync(item: CloneSet, pods: Sequence[CountedPod]) -> CloneSetPlan:
     """Return what a sync may do with these pods. Upstream: calculateDiffsWithExpectation."""
     replicas = item.replicas
     partition = item.partition
@@ -211,7 +211,7 @@ class CloneSetController(RevisionController[CloneSet]):
         pods = [live for live in world.store.pods_of(self.owner) if live.active]
         updated = {live.key for live in self.updated_pods(pods)}
         counted = {live.key: self._classify(live, new=live.key in updated) for live in pods}
-        plan = plan_of(item, list(counted.values()))
+        plan = plan_sync(item, list(counted.values()))
         if len(updated) == len(pods) == item.replicas:
             self.revisions = revisions.with_update_completed()
         if plan.missing:
@@ -224,7 +224,7 @@ class CloneSetController(RevisionController[CloneSet]):
         resync_when_available(world, self.owner, pods, item.min_ready_seconds)
 
     def _classify(self, live: LivePod, *, new: bool) -> CountedPod:
-        """Classify a pod for `plan_of`. `new` says whether it has the newest revision."""
+        """Classify a pod for `plan_sync`. `new` says whether it has the newest revision."""
         if lifecycle_state(self.world, live) == PREPARING_DELETE:
             return CountedPod(new, available=False, leaving=True)
         condemned = (
@@ -233,7 +233,7 @@ class CloneSetController(RevisionController[CloneSet]):
             or live.pod.name in self.item.spec.scale_strategy.pods_to_delete
         )
         available = live.available(self.item.min_ready_seconds, self.world.now)
-        return CountedPod(new, available and not blocked_state(self.world, live), condemned)
+        return CountedPod(new, available and not blocking_hook_state(self.world, live), condemned)
 
     def _create_missing(self, plan: CloneSetPlan, existing: int) -> bool:
         """Add the missing pods to the `existing` ones, and return whether any was created."""
@@ -277,7 +277,7 @@ class CloneSetController(RevisionController[CloneSet]):
             template = item.template
         if not self._claims.get(name):
             ensure_claims(world, item, name)
-            self._claims[name] = claims_of(item, name)
+            self._claims[name] = claim_names_of(item, name)
         pod = pod_from_template(template, item, name, {REVISION_LABEL: revision}, world.timestamp())
         pod = world.admission.admit_pod(with_claims(pod, self._claims[name]))
         return world.create(pod, self.owner)
@@ -287,7 +287,7 @@ class CloneSetController(RevisionController[CloneSet]):
     ) -> bool:
         """Delete leaving, or else condemned or surplus pods. Return whether any was deleted."""
         leaving = [live for live in pods if counted[live.key].leaving]
-        past_their_hook = [live for live in leaving if not blocked_state(self.world, live)]
+        past_their_hook = [live for live in leaving if not blocking_hook_state(self.world, live)]
         if past_their_hook:
             for live in past_their_hook:
                 self._delete(live, "its preDelete hook has passed")
@@ -360,7 +360,7 @@ class CloneSetController(RevisionController[CloneSet]):
             if live.key in self._condemned:
                 continue
             # This call also makes the update in place, if that is possible.
-            if needs_recreation(
+            if update_in_place_or_request_deletion(
                 world, live, item.pod_update_policy, revisions, self.revision_of(live)
             ):
                 self._condemned.add(live.key)
@@ -380,7 +380,7 @@ class CloneSetController(RevisionController[CloneSet]):
         world = self.world
         item = self.item
         revisions = self.revisions
-        yield from assumptions_of(world, item)
+        yield from kruise_assumptions(world, item)
         # The following feature gates matter only during an update with a partition.
         if not item.partition or revisions is None or revisions.current == revisions.update:
             return
@@ -394,13 +394,13 @@ class CloneSetController(RevisionController[CloneSet]):
     def outside_wait(self) -> OutsideWait | None:
         return hook_wait(self.world, self.owner)
 
-    def held_by(self, old: Sequence[LivePod], *, healthy: bool) -> str:
+    def why_update_is_held(self, old: Sequence[LivePod], *, healthy: bool) -> str:
         item = self.item
         if healthy and item.paused:
             return "the CloneSet is paused"
         if healthy and item.replaces_pods and len(old) <= item.partition:
             return f"partition {item.spec.update_strategy.partition} keeps the old revision"
-        return super().held_by(old, healthy=healthy)
+        return super().why_update_is_held(old, healthy=healthy)
 
     def pods_to_delete(self, active: Sequence[LivePod], count: int) -> Sequence[LivePod]:
         """Choose the pods that a scale-in deletes. Upstream: choosePodsToDelete."""

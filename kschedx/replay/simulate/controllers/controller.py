@@ -96,7 +96,7 @@ class Controller(ABC, Generic[W]):
         """Whether a pod of the workload was created from this template."""
         return True
 
-    def held_by(self, old: Sequence[LivePod], *, healthy: bool) -> str:
+    def why_update_is_held(self, old: Sequence[LivePod], *, healthy: bool) -> str:
         """Describe the setting that keeps the pods in `old` from being replaced.
 
         An example is "the Deployment is paused". The result is empty if there is no such setting.
@@ -119,14 +119,14 @@ class Controller(ABC, Generic[W]):
         """
         return False
 
-    def unchanged_pods(self) -> int:
+    def count_unchanged_pods(self) -> int:
         """Return the number of the workload's pods that the change does not affect.
 
         An example is the pods of an operator's other node pools, if only one pool is changed.
         """
         return 0
 
-    def method(self) -> str:
+    def describe_replacement(self) -> str:
         """Return a clause on how the pods are replaced; empty if the workload's kind implies it."""
         return ""
 
@@ -159,7 +159,7 @@ class Controller(ABC, Generic[W]):
         yield from ()
 
     @property
-    def written_from_source(self) -> tuple[str, ...]:
+    def untested_features(self) -> tuple[str, ...]:
         """The features in use whose model was not compared with the real controller.
 
         They were written from its source code. `basis` applies to all other features.

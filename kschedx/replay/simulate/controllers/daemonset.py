@@ -23,7 +23,7 @@ from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.api.workloads.revision import ControllerRevision
 from kschedx.model.api.workloads.workload import REVISION_LABEL
 from kschedx.model.cluster.daemon_pods import (
-    DaemonNodes,
+    DaemonNodeFilter,
     all_tolerations,
     pin_to_node,
     target_node_of,
@@ -97,7 +97,7 @@ class _SettledPods:
         self.inputs = item, revisions
         """The DaemonSet and the revisions for which this index is valid."""
         self.snapshot = world.snapshot
-        self.should_run = set(DaemonNodes.of(item).names_in(world.cluster))
+        self.should_run = set(DaemonNodeFilter.of(item).names_in(world.cluster))
         """The names of the nodes that should run a pod of the DaemonSet."""
         self.on_node: dict[str, Sequence[LivePod]] = {}
         """The settled pod of each node that has one, by node name."""
@@ -176,11 +176,11 @@ class _IncrementalSync:
         self._snapshot = self.world.snapshot
         if not changed:
             return
-        eligible_nodes = DaemonNodes.of(self.item)
+        eligible_nodes = DaemonNodeFilter.of(self.item)
         nodes = self.world.cluster.nodes
         self.should_run.difference_update(changed)
         self.should_run.update(
-            name for name in changed if name in nodes and eligible_nodes.include(nodes[name])
+            name for name in changed if name in nodes and eligible_nodes.includes(nodes[name])
         )
         self.due.update(changed)
         old_limits = self.limits
@@ -438,7 +438,7 @@ class _IncrementalSync:
         world = self.world
         if live.node not in world.cluster.nodes or live.node in world.initial.dead_nodes:
             return False
-        if live.stuck or live.pod.holding_finalizers:
+        if live.stuck or live.pod.blocking_finalizers:
             return False
         # A pod that was not Ready in the snapshot may never become Ready.
         starts = live.ready or live.key not in world.initial.store.pods
@@ -499,4 +499,4 @@ class DaemonSetController(RevisionController[DaemonSet]):
         return self._sync is not None and self._sync.is_sure_to_complete()
 
     def desired_pods(self) -> int:
-        return len(DaemonNodes.of(self.item).names_in(self.world.cluster))
+        return len(DaemonNodeFilter.of(self.item).names_in(self.world.cluster))

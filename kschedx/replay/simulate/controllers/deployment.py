@@ -33,10 +33,10 @@ from kschedx.replay.simulate.controllers.templates import template_hash
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
 
-DESIRED: Final = "deployment.kubernetes.io/desired-replicas"
+DESIRED_REPLICAS_ANNOTATION: Final = "deployment.kubernetes.io/desired-replicas"
 """The annotation with the Deployment's replicas when a ReplicaSet was last scaled."""
-REVISION: Final = "deployment.kubernetes.io/revision"
-MAXIMUM: Final = "deployment.kubernetes.io/max-replicas"
+REVISION_ANNOTATION: Final = "deployment.kubernetes.io/revision"
+MAX_REPLICAS_ANNOTATION: Final = "deployment.kubernetes.io/max-replicas"
 """The annotation with replicas plus maxSurge when a ReplicaSet was last scaled."""
 _NO_DEADLINE: Final = 2**31 - 1
 """The value of progressDeadlineSeconds that means "no deadline"."""
@@ -73,9 +73,9 @@ class _ReplicaSets:
         # The pod specs are compared first, which saves a copy of most templates.
         with_same_spec = (rs for rs in self.all() if rs.spec.template.spec == template.spec)
         matching = [rs for rs in with_same_spec if without_hash(rs.spec.template) == template]
-        revision = self.item.metadata.annotations.get(REVISION)
+        revision = self.item.metadata.annotations.get(REVISION_ANNOTATION)
         for replica_set in matching:
-            if replica_set.metadata.annotations.get(REVISION) == revision:
+            if replica_set.metadata.annotations.get(REVISION_ANNOTATION) == revision:
                 return replica_set
         return matching[0] if matching else None
 
@@ -108,7 +108,10 @@ class _ReplicaSets:
         self._all = None
 
     def _size_annotations(self) -> dict[str, str]:
-        return {DESIRED: str(self.wanted), MAXIMUM: str(self.max_pods)}
+        return {
+            DESIRED_REPLICAS_ANNOTATION: str(self.wanted),
+            MAX_REPLICAS_ANNOTATION: str(self.max_pods),
+        }
 
     def create_new(self, size: int) -> None:
         """Create a ReplicaSet with the Deployment's current template and `size` replicas."""
@@ -153,10 +156,12 @@ class DeploymentController(Controller[Deployment]):
         item = self.world.store.workloads.get(live.owner) if live.owner is not None else None
         return not isinstance(item, ReplicaSet) or without_hash(item.template) == template
 
-    def held_by(self, old: Sequence[LivePod], *, healthy: bool) -> str:
+    def why_update_is_held(self, old: Sequence[LivePod], *, healthy: bool) -> str:
         # A paused Deployment still scales, so pods that find no node are not held on purpose.
         pods = self.world.store.pods_of_workload(self.owner)
-        new_pending = (live for live in pods if not live.node and not self.world.initial.has(live))
+        new_pending = (
+            live for live in pods if not live.node and not self.world.initial.has_pod(live)
+        )
         is_stuck = not old and any(new_pending)
         return "the Deployment is paused" if self.item.paused and not is_stuck else ""
 
@@ -286,7 +291,9 @@ def _is_resized(sets: _ReplicaSets) -> bool:
     """
     wanted = str(sets.wanted)
     active = [replica_set for replica_set in sets.all() if replica_set.replicas > 0]
-    return any(rs.metadata.annotations.get(DESIRED, wanted) != wanted for rs in active)
+    return any(
+        rs.metadata.annotations.get(DESIRED_REPLICAS_ANNOTATION, wanted) != wanted for rs in active
+    )
 
 
 def _scale_proportionally(sets: _ReplicaSets) -> None:
@@ -324,7 +331,7 @@ def _new_or_latest(sets: _ReplicaSets, new: ReplicaSet | None) -> ReplicaSet | N
 
 def _is_saturated(sets: _ReplicaSets, new: ReplicaSet) -> bool:
     """Whether the new ReplicaSet has all desired pods available. Upstream: IsSaturated."""
-    annotated_size = new.metadata.annotations.get(DESIRED, "")
+    annotated_size = new.metadata.annotations.get(DESIRED_REPLICAS_ANNOTATION, "")
     return annotated_size == str(sets.wanted) and new.replicas == sets.wanted == sets.available(new)
 
 
@@ -356,7 +363,7 @@ def _proportion_of(sets: _ReplicaSets, replica_set: ReplicaSet, unassigned: int)
     result. Upstream: GetReplicaSetProportion.
     """
     size = replica_set.replicas
-    annotation = replica_set.metadata.annotations.get(MAXIMUM, "")
+    annotation = replica_set.metadata.annotations.get(MAX_REPLICAS_ANNOTATION, "")
     # The ReplicaSet keeps its share of the total. Without the annotation, the Deployment's present
     # number of pods stands in for the earlier total.
     old_total = max(parse_integer(annotation) or 0, 0)

@@ -2,8 +2,8 @@
 
 A simulated drain may evict a pod only while the pod's budget has `disruptionsAllowed` above 0. So
 the status must follow the pods as they are evicted and replaced. A budget is named by its key,
-"namespace/name". `Health` holds its numbers of healthy, desired and expected pods. The snapshot is
-the cluster as it was read, from which the simulation starts.
+"namespace/name". `BudgetHealth` holds its numbers of healthy, desired and expected pods. The
+snapshot is the cluster as it was read, from which the simulation starts.
 
 Upstream: pkg/controller/disruption/disruption.go trySync, getExpectedScale, countHealthyPods
 (v1.35.4).
@@ -20,13 +20,15 @@ from kschedx.base.record import replace
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.workload import Scalable
-from kschedx.model.cluster.budgets import BudgetIndex, Health, budget_health
+from kschedx.model.cluster.budgets import BudgetHealth, BudgetIndex, budget_health
 from kschedx.model.cluster.ownership import Owner, owner_of
 from kschedx.model.snapshot.kinds import WORKLOADS
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
 
-WITHOUT_SCALE: Final = frozenset(k.kind_name for k in WORKLOADS if not issubclass(k, Scalable))
+KINDS_WITHOUT_SCALE: Final = frozenset(
+    k.kind_name for k in WORKLOADS if not issubclass(k, Scalable)
+)
 """The workload kinds without a `replicas` field, such as DaemonSet.
 
 A disruption budget cannot derive its expected number of pods from them.
@@ -44,7 +46,7 @@ class DisruptionController:
         self._world = world
         self._covered_pod_keys: dict[str, set[str]] = {}
         """The keys of the pods that each budget currently covers."""
-        self._baselines: dict[str, tuple[PodDisruptionBudget, Health | None]] = {}
+        self._baselines: dict[str, tuple[PodDisruptionBudget, BudgetHealth | None]] = {}
         """Each budget and its health when it was first counted or last rewritten, by budget key.
 
         While the health is unchanged, the budget keeps the status that it has here. If the health
@@ -61,7 +63,7 @@ class DisruptionController:
         index = world.budgets
         affected_keys: dict[str, None] = {}  # an ordered set
         for live in changed_pods:
-            for key in index.of(live.pod):
+            for key in index.covering(live.pod):
                 affected_keys[key] = None
                 if key not in self._covered_pod_keys:
                     self._covered_pod_keys[key] = set(world.initial.covered_keys(key))
@@ -102,7 +104,7 @@ class DisruptionController:
         if changed_budgets:
             world.set_objects(changed_budgets)
 
-    def rewrite(self, namespace: str, budgets: Sequence[PodDisruptionBudget] = ()) -> None:
+    def update_namespace(self, namespace: str, budgets: Sequence[PodDisruptionBudget] = ()) -> None:
         """Store new or changed `budgets`, and match the namespace's pods to its budgets again.
 
         Call it without budgets when the labels of a pod have changed.
@@ -117,7 +119,7 @@ class DisruptionController:
             key: [] for key, budget in stored.items() if budget.namespace == namespace
         }
         for live in world.store.pods.in_namespace(namespace):
-            for key in world.budgets.of(live.pod):
+            for key in world.budgets.covering(live.pod):
                 pods_by_budget[key].append(live)
 
         for key, pods in pods_by_budget.items():
@@ -155,7 +157,7 @@ class DisruptionController:
 def covered_pods(world: World, key: str) -> list[LivePod]:
     """Return the pods that the disruption budget `key` covers now, including finished ones."""
     pods = world.store.pods.in_namespace(key.partition("/")[0])
-    return [live for live in pods if key in world.budgets.of(live.pod)]
+    return [live for live in pods if key in world.budgets.covering(live.pod)]
 
 
 def uncountable_pods(world: World, key: str) -> list[LivePod]:
@@ -167,7 +169,7 @@ def uncountable_pods(world: World, key: str) -> list[LivePod]:
     return _pods_without_scale(budget, covered_pods(world, key), world.store.workloads)
 
 
-def _with_status(budget: PodDisruptionBudget, health: Health) -> PodDisruptionBudget:
+def _with_status(budget: PodDisruptionBudget, health: BudgetHealth) -> PodDisruptionBudget:
     """Return a copy of the budget whose status has these pod counts."""
     # No expected pods stands for a failed sync, which does not advance `observedGeneration`.
     observed_generation = (
@@ -186,7 +188,7 @@ def _with_status(budget: PodDisruptionBudget, health: Health) -> PodDisruptionBu
 
 def _count_health(
     budget: PodDisruptionBudget, pods: list[LivePod], workloads: Mapping[Owner, object]
-) -> Health | None:
+) -> BudgetHealth | None:
     """Compute a disruption budget's pod counts, such as the number of healthy pods.
 
     Returns None if the replica count of a pod's controller is unknown.
@@ -200,10 +202,10 @@ def _count_health(
         return budget_health(spec, healthy, len(pods))
     owners = set(map(attrgetter("owner"), pods)) - {None}
     may_lack_scale = budget.status.sync_failed or any(
-        owner.kind in WITHOUT_SCALE for owner in owners
+        owner.kind in KINDS_WITHOUT_SCALE for owner in owners
     )
     if may_lack_scale and _pods_without_scale(budget, pods, workloads):
-        return Health(healthy, 0, 0)  # the controller fails and allows no eviction
+        return BudgetHealth(healthy, 0, 0)  # the controller fails and allows no eviction
     expected = _total_replicas(owners, pods, workloads)
     return None if expected is None else budget_health(spec, healthy, expected)
 
@@ -215,12 +217,12 @@ def _pods_without_scale(
 
     For a custom resource, or a controller that is not in the snapshot, that cannot be known
     directly. The pods of such controllers are returned if the budget's status says SyncFailed, and
-    no pod of a kind in `WITHOUT_SCALE` explains that.
+    no pod of a kind in `KINDS_WITHOUT_SCALE` explains that.
     """
     if budget.spec.max_unavailable is None and not isinstance(budget.spec.min_available, str):
         return []
     owned = [(live, live.owner) for live in pods if live.owner is not None]
-    certain = [live for live, owner in owned if owner.kind in WITHOUT_SCALE]
+    certain = [live for live, owner in owned if owner.kind in KINDS_WITHOUT_SCALE]
     if certain or not budget.status.sync_failed:
         return certain
     return [

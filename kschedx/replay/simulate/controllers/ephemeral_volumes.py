@@ -45,4 +45,6 @@ class EphemeralVolumeController:
         lack its claim for another reason, which the simulation must not repair.
         """
         initial = self._world.initial
-        return not initial.has(live) or any(ephemeral_claim_refusals(live.pod, initial.snapshot))
+        return not initial.has_pod(live) or any(
+            ephemeral_claim_refusals(live.pod, initial.snapshot)
+        )

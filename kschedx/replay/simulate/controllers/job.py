@@ -14,7 +14,7 @@ from typing import Final
 
 from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.job import Job
-from kschedx.model.cluster.clock import CONTROLLER_SECONDS, age_of, latest_time
+from kschedx.model.cluster.clock import CONTROLLER_SECONDS, age_of, calendar_at_latest_time
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.controllers.replicaset import ReplicaController
@@ -65,7 +65,7 @@ class JobController(ReplicaController[Job]):
     def _apply_deadline(self) -> None:
         """Fail the Job if the change sets an activeDeadlineSeconds that is over, or almost over."""
         original = self.world.initial.store.workloads.get(self.owner)
-        remaining = seconds_left(original, self.item, self.world.initial.snapshot)
+        remaining = seconds_to_new_deadline(original, self.item, self.world.initial.snapshot)
         if remaining is not None and remaining <= CONTROLLER_SECONDS:
             deadline = self.item.spec.active_deadline_seconds
             self.failure = f"it exceeds its new activeDeadlineSeconds of {deadline}"
@@ -107,7 +107,9 @@ class JobController(ReplicaController[Job]):
         return lacks_conditions or may_have_limit_per_index
 
 
-def seconds_left(old: Object | None, new: Object | None, cluster: Snapshot) -> int | None:
+def seconds_to_new_deadline(
+    old: Object | None, new: Object | None, cluster: Snapshot
+) -> int | None:
     """Return the seconds until a running Job's deadline, if a change brings it forward.
 
     `old` and `new` are the object before and after the change. The result is negative if the new
@@ -119,7 +121,7 @@ def seconds_left(old: Object | None, new: Object | None, cluster: Snapshot) -> i
     new_deadline = new.spec.active_deadline_seconds
     if new_deadline is None or (old_deadline is not None and old_deadline <= new_deadline):
         return None
-    return new_deadline - (age_of(old.status.start_time, latest_time(cluster)) or 0)
+    return new_deadline - (age_of(old.status.start_time, calendar_at_latest_time(cluster)) or 0)
 
 
 def _identities(pods: Iterable[LivePod]) -> set[tuple[str, str]]:

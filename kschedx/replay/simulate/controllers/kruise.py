@@ -21,14 +21,14 @@ from kschedx.base.words import inflect, join_few_names
 from kschedx.model.api.workloads.advanced_statefulset import AdvancedStatefulSet
 from kschedx.model.api.workloads.cloneset import CloneSet
 from kschedx.model.api.workloads.kruise import (
-    HOOKS,
+    HOOK_BY_STATE,
     IN_PLACE,
     IN_PLACE_ONLY,
     PREPARING_DELETE,
     PREPARING_UPDATE,
     STATE_LABEL,
     Lifecycle,
-    fits_in_place,
+    can_update_in_place,
     with_images_of,
 )
 from kschedx.model.api.workloads.workload import RESTART_ANNOTATION, REVISION_LABEL, Workload
@@ -48,7 +48,7 @@ _RECREATION_FORBIDDEN: Final = (
 
 def lifecycle_state(world: World, live: LivePod) -> str:
     """Return the pod's lifecycle state in the snapshot; empty for a new or an updated pod."""
-    if not world.initial.has(live):
+    if not world.initial.has_pod(live):
         return ""
     original = world.initial.store.pods[live.key]
     if original.pod.labels.get(REVISION_LABEL) != live.pod.labels.get(REVISION_LABEL):
@@ -61,7 +61,7 @@ def lifecycle_state(world: World, live: LivePod) -> str:
     return ""
 
 
-def blocked_state(world: World, live: LivePod) -> str:
+def blocking_hook_state(world: World, live: LivePod) -> str:
     """Return the lifecycle state in which a hook keeps the pod; empty if no hook blocks it."""
     if world.keeps_waiting and _awaited_hook(world, live):
         return lifecycle_state(world, live)
@@ -94,7 +94,7 @@ def _hooks_of(world: World, owner: Owner | None) -> frozenset[str]:
 
 def _awaited_hook(world: World, live: LivePod) -> str:
     """Return the name of the hook for which the pod waits in the snapshot; empty if none."""
-    hook = HOOKS.get(lifecycle_state(world, live), "")
+    hook = HOOK_BY_STATE.get(lifecycle_state(world, live), "")
     return hook if hook and live.active and hook in _hooks_of(world, live.owner) else ""
 
 
@@ -105,7 +105,7 @@ def _waiting_pods_and_hooks(world: World, owner: Owner) -> tuple[list[str], str]
     return sorted(hook_by_pod), " or ".join(sorted(set(hook_by_pod.values())))
 
 
-def needs_recreation(
+def update_in_place_or_request_deletion(
     world: World, live: LivePod, policy: str, revisions: Revisions, revision: str
 ) -> bool:
     """Update an outdated pod in place if possible, and return whether it must be deleted instead.
@@ -121,12 +121,12 @@ def needs_recreation(
         world.not_checked[str(live.owner)] = Unknown.NOT_READ.of("revision", revision)
         return False
     old = template_defaults(old)
-    if not fits_in_place(old, new):
+    if not can_update_in_place(old, new):
         if policy == IN_PLACE_ONLY:
             world.not_checked[str(live.owner)] = _RECREATION_FORBIDDEN
             return False
         return True
-    if blocked_state(world, live) == PREPARING_UPDATE:
+    if blocking_hook_state(world, live) == PREPARING_UPDATE:
         return False  # the pod still waits for its inPlaceUpdate hook
 
     pod = live.pod
@@ -144,7 +144,7 @@ def needs_recreation(
     return False
 
 
-def assumptions_of(world: World, item: Workload) -> Iterator[str]:
+def kruise_assumptions(world: World, item: Workload) -> Iterator[str]:
     """Yield clauses on what the simulation assumes about a workload's hooks and OpenKruise."""
     owner = Owner.of(item)
     if _hooks_of(world, owner) and not world.keeps_waiting:

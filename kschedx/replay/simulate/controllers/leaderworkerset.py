@@ -44,7 +44,7 @@ from kschedx.replay.simulate.controllers.controller import (
 )
 from kschedx.replay.simulate.controllers.facts import Basis
 from kschedx.replay.simulate.controllers.statefulset_claims import (
-    claims_of,
+    claim_names_of,
     ensure_claims,
     with_claims,
 )
@@ -352,7 +352,7 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
 
         The real order is a race, so it is ascending in some simulations and descending in others.
         """
-        descending = len(indexes) > 1 and self.world.happens(Race.HIGHEST_FIRST, self.owner)
+        descending = len(indexes) > 1 and self.world.race_happens(Race.HIGHEST_FIRST, self.owner)
         return sorted(indexes, reverse=descending)
 
     def _create_leaders(self, groups: _Groups) -> bool:
@@ -397,7 +397,7 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
             for index in self._in_creation_order(missing_by_group)
             for position in missing_by_group[index]
         ]
-        if new_workers and world.happens(Race.WORKERS_LAG, self.owner):
+        if new_workers and world.race_happens(Race.WORKERS_LAG, self.owner):
             # The workers come late: only after the pods have been unchanged for a while.
             due_at = world.pods_changed_at + 2 * world.timing.gone_seconds
             if due_at > world.now:
@@ -435,7 +435,7 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
         template = self._versions.get(revision, item).template_at(position)
         ensure_claims(world, item, name)
         pod = pod_from_template(template, item, name, labels, world.timestamp())
-        pod = with_claims(pod, claims_of(item, name))
+        pod = with_claims(pod, claim_names_of(item, name))
         if topology_key := item.metadata.annotations.get(EXCLUSIVE_TOPOLOGY):
             leader_node = world.cache.node(leader.node) if leader is not None else None
             leader_domain = leader_node.labels.get(topology_key) if leader_node else None
@@ -450,7 +450,7 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
 
         That is a race. If the scheduler wins it, plan another sync for a moment later.
         """
-        scheduler_wins = self.world.happens(Race.DELETION_LAGS, self.owner)
+        scheduler_wins = self.world.race_happens(Race.DELETION_LAGS, self.owner)
         if scheduler_wins:
             self.world.event_queue.add(self.world.now + _MOMENT_SECONDS, RESYNC, self.owner)
         return scheduler_wins
@@ -510,7 +510,7 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
         others = [index for index in outdated if index not in broken]
         return broken + others[:budget]
 
-    def held_by(self, old: Sequence[LivePod], *, healthy: bool) -> str:
+    def why_update_is_held(self, old: Sequence[LivePod], *, healthy: bool) -> str:
         partition = self.item.partition
         states = self._group_states()
         all_are_ready = all(state.ready for state in states)

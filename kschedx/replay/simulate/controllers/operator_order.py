@@ -51,7 +51,7 @@ def replacement_order(
     order = []
     for rank, role in enumerate(rules.roles):
         names = sorted((name for name in pods if rules.rank_of(pods[name]) == rank), key=sort_key)
-        first = choose(len(names)) if role.open_order and len(names) > 1 else 0
+        first = choose(len(names)) if role.has_unknown_order and len(names) > 1 else 0
         rotated = names[first:] + names[:first]
         order += [(name, role) for name in rotated]
     return order

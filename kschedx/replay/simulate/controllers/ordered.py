@@ -25,7 +25,7 @@ from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.operated.pod_requests import raised_limits
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.ecosystem.pod_replacement import UNLISTED, Guard, PodReplacement, Role
+from kschedx.model.ecosystem.pod_replacement import UNKNOWN_OPERATOR, Guard, PodReplacement, Role
 from kschedx.replay.simulate.controllers.controller import Controller
 from kschedx.replay.simulate.controllers.facts import OutsideWait
 from kschedx.replay.simulate.controllers.image_versions import (
@@ -48,7 +48,7 @@ from kschedx.replay.simulate.world import World
 T = TypeVar("T")
 
 
-def creates_allowed(max_surge: int, actual: int, wanted: int) -> int:
+def max_pods_to_add(max_surge: int, actual: int, wanted: int) -> int:
     """Return how many pods may be added, if `actual` pods exist and `wanted` pods are the goal.
 
     A negative `max_surge` means no limit.
@@ -123,7 +123,7 @@ class OrderedController(Controller[NamedPods]):
             item.group, item.resource_kind, item.namespace, item.name
         )
         """The custom resource; None if it was not read from the cluster."""
-        self._pause_reason = self.resource.pause if self.resource else ""
+        self._pause_reason = self.resource.pause_clause if self.resource else ""
         """A clause on the setting that pauses the operator for this resource; usually empty."""
         self._health = self.resource.health if self.resource else ""
         """The health that the resource's status reports, such as "yellow"."""
@@ -169,7 +169,7 @@ class OrderedController(Controller[NamedPods]):
         max_unavailable = self._setting(rules.max_unavailable_path, rules.max_unavailable)
         annotations = self.resource.metadata.annotations if self.resource else {}
         # A guard is a safety check of the operator that an annotation can switch off.
-        guards_off = rules.guards_off_by(annotations)
+        guards_off = rules.guards_disabled_by(annotations)
         if max_unavailable < 0 or Guard.BUDGET in guards_off:
             max_unavailable = len(item.pods)  # no limit
         rules = replace(rules, max_unavailable=max_unavailable, guards_off=guards_off)
@@ -321,7 +321,7 @@ class OrderedController(Controller[NamedPods]):
         # An operator with a change budget (ECK) limits how many pods it adds and removes at once.
         max_surge = self._setting(self._rules.max_surge_path, -1)
         replicas = sum(controller.item.replicas for controller in controllers)
-        may_add = creates_allowed(max_surge, replicas, len(item.pods))
+        may_add = max_pods_to_add(max_surge, replicas, len(item.pods))
         ready = _count_ready(world.store.pods_of_workload(self.owner))
         spare = ready - len(item.pods) + self._rules.max_unavailable
         may_remove = max(spare, 0) if self._rules.max_surge_path else MAX_SET_SIZE
@@ -379,7 +379,9 @@ class OrderedController(Controller[NamedPods]):
             if _quality_of_service(spec) != _quality_of_service(live.pod.spec):
                 continue
             if _has_room_to_resize(node, live.view, world.views.of(resized)):
-                world.wake(world.update_pod(live, resized))  # a smaller pod frees room for others
+                world.retry_pending_pods(
+                    world.update_pod(live, resized)
+                )  # a smaller pod frees room for others
                 self._made_from[pod.name] = pod.template
                 self._resized_count += 1
 
@@ -445,20 +447,20 @@ class OrderedController(Controller[NamedPods]):
             return controller.has_template(live, pod_template)
         return self._is_made_from(live, pod_template)
 
-    def unchanged_pods(self) -> int:
+    def count_unchanged_pods(self) -> int:
         originals = self._original_templates
         unchanged = sum(originals.get(pod.name) == pod.template for pod in self.item.pods)
         # If no template differs, as in a pure change of size, no pod is singled out as unchanged.
         return unchanged if unchanged < min(len(self.item.pods), len(originals)) else 0
 
-    def held_by(self, old: Sequence[LivePod], *, healthy: bool) -> str:
+    def why_update_is_held(self, old: Sequence[LivePod], *, healthy: bool) -> str:
         if self._pause_reason or not healthy:
             return self._pause_reason
         for owner in sorted({live.owner for live in old if live.owner is not None}):
             controller = self._stateful_set_controller(owner)
             if controller is not None and controller.item.replaces_pods:
                 old_pods_of_set = [live for live in old if live.owner == owner]
-                return controller.held_by(old_pods_of_set, healthy=True)
+                return controller.why_update_is_held(old_pods_of_set, healthy=True)
         hold = self._default_rules.hold
         roles = dict(self._order)
         if hold is not None and all(self._waits_for_user(roles[live.pod.name]) for live in old):
@@ -476,7 +478,7 @@ class OrderedController(Controller[NamedPods]):
             advice=f"Wait until {self.owner} is {rules.good_health}, or find out why it is not",
         )
 
-    def method(self) -> str:
+    def describe_replacement(self) -> str:
         rules = self._rules
         item = self.item
         if not item.deletes_pods:
@@ -494,7 +496,7 @@ class OrderedController(Controller[NamedPods]):
         replaced_by_role = Counter(
             role.name for name, role in self._order if f"{item.namespace}/{name}" in deleted
         )
-        if self._default_rules is UNLISTED or replaced_by_role.total() <= 1:
+        if self._default_rules is UNKNOWN_OPERATOR or replaced_by_role.total() <= 1:
             return ""
         pace = "one pod" if rules.max_unavailable <= 1 else f"up to {rules.max_unavailable} pods"
         text = f"{rules.operator} replaces {pace} at a time"
@@ -508,7 +510,7 @@ class OrderedController(Controller[NamedPods]):
         item = self.item
         if not item.deletes_pods:
             return
-        if rules is UNLISTED:
+        if rules is UNKNOWN_OPERATOR:
             yield (
                 "its operator, which kschedx does not know, "
                 "replaces one pod at a time while the others are Ready"

@@ -40,7 +40,7 @@ from kschedx.model.api.storage import (
 )
 from kschedx.model.cluster.attachments import UNKNOWN_DRIVER
 from kschedx.model.cluster.claims import (
-    MatchFinder,
+    VolumeMatcher,
     bound_to_each_other,
     claim_name,
     ephemeral_claims,
@@ -50,7 +50,7 @@ from kschedx.model.cluster.claims import (
 from kschedx.model.cluster.placement import ZONE
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.quotas import new_claim_refusals
-from kschedx.model.ecosystem.storage_drivers import MIGRATED
+from kschedx.model.ecosystem.storage_drivers import MIGRATED_PROVISIONERS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.simulate.store import ObjectStore
 
@@ -138,7 +138,7 @@ def _existing_volume(
     """
     volumes = snapshot.all(PersistentVolume)
     try:
-        matches = MatchFinder(volumes.values(), release.minor).matches(claim)
+        matches = VolumeMatcher(volumes.values(), release.minor).matches(claim)
     except SelectorError:
         return None  # an invalid selector matches no volume
     match = (
@@ -161,8 +161,8 @@ def _provision_volume(
     provisioner = storage_class.provisioner if storage_class is not None else ""
     # An in-tree provisioner, such as kubernetes.io/aws-ebs, stands for its CSI driver. Any other
     # provisioner is taken to be a CSI driver, and the volume is annotated if that is a guess.
-    driver = MIGRATED.get(provisioner, provisioner)
-    is_known_driver = provisioner in MIGRATED or driver in _csi_drivers(snapshot)
+    driver = MIGRATED_PROVISIONERS.get(provisioner, provisioner)
+    is_known_driver = provisioner in MIGRATED_PROVISIONERS or driver in _csi_drivers(snapshot)
     may_be_csi = is_known_driver or driver not in ("", NO_PROVISIONER)
     affinity = None
     if zone is not None:
@@ -221,7 +221,7 @@ def allowed_ephemeral_claims(pod: Pod, snapshot: Snapshot) -> list[PersistentVol
     return missing
 
 
-def delete_claims(pod: Pod, snapshot: Snapshot, store: ObjectStore) -> Snapshot:
+def without_claims_of_pod(pod: Pod, snapshot: Snapshot, store: ObjectStore) -> Snapshot:
     """Return the snapshot without the claims that disappear when this pod is removed.
 
     The claims of the pod's ephemeral volumes disappear. So does any claim of the pod that is
@@ -234,6 +234,6 @@ def delete_claims(pod: Pod, snapshot: Snapshot, store: ObjectStore) -> Snapshot:
             continue
         ephemeral = volume.ephemeral is not None and is_claim_made_for(claim, pod)
         deleted = claim.metadata.deletion_timestamp is not None
-        if ephemeral or (deleted and store.user_of(claim) is None):
+        if ephemeral or (deleted and store.pod_using_claim(claim) is None):
             snapshot = snapshot.without_object(PersistentVolumeClaim, key)
     return snapshot

@@ -112,5 +112,5 @@ class RevisionController(Controller[R]):
             return True
         return revisions.templates.get(self.revision_of(live)) == template
 
-    def held_by(self, old: Sequence[LivePod], *, healthy: bool) -> str:
+    def why_update_is_held(self, old: Sequence[LivePod], *, healthy: bool) -> str:
         return "its update strategy is OnDelete" if healthy and not self.item.replaces_pods else ""

@@ -25,12 +25,12 @@ from kschedx.replay.simulate.controllers.controller import cap_pods_to_create, r
 from kschedx.replay.simulate.controllers.facts import Basis
 from kschedx.replay.simulate.controllers.revisions import RevisionController, Revisions
 from kschedx.replay.simulate.controllers.statefulset_claims import (
-    claims_of,
-    collect_claims,
+    claim_names_of,
+    collect_garbage_claims,
     deletes_claims_when_scaled,
     disown_claims,
     ensure_claims,
-    own_claims,
+    make_pod_own_claims,
     with_claims,
 )
 from kschedx.replay.simulate.controllers.templates import pod_from_template, template_hash
@@ -40,7 +40,7 @@ from kschedx.replay.simulate.world import World
 ORDERED_READY: Final = "OrderedReady"
 
 
-class SetSpec(Record):
+class DefaultedSetSpec(Record):
     """A StatefulSet's spec with its defaults filled in."""
 
     start: int
@@ -70,13 +70,13 @@ class SetSpec(Record):
     """
 
 
-def _spec_of(item: StatefulSet, server: Release) -> SetSpec:
+def _spec_of(item: StatefulSet, server: Release) -> DefaultedSetSpec:
     """Return the StatefulSet's spec with the defaults and feature gates of this release."""
     spec = item.spec
     strategy = spec.update_strategy
     limited_from = min(item.partition, item.replicas) if server.since(38) else 0
     max_unavailable = item.max_unavailable_of(item.replicas - limited_from)
-    return SetSpec(
+    return DefaultedSetSpec(
         start=item.first_ordinal,
         replicas=item.replicas,
         ordered=spec.pod_management_policy in ("", ORDERED_READY),
@@ -131,7 +131,7 @@ class StatefulSetSync:
     def running_and_ready(self, live: LivePod | None) -> bool:
         return live is not None and live.ready and not live.terminal
 
-    def available(self, live: LivePod | None) -> bool:
+    def is_available(self, live: LivePod | None) -> bool:
         return (
             live is not None
             and self.running_and_ready(live)
@@ -147,14 +147,14 @@ class StatefulSetSync:
             return True
         if self.world.server.minor <= 33:
             return not self.running_and_ready(live)
-        return not self.available(live)
+        return not self.is_available(live)
 
-    def revision(self, live: LivePod) -> str:
+    def revision_of(self, live: LivePod) -> str:
         # A pod in a hand-written file may lack the label. It then counts as the current revision.
         return live.revision or self.revisions.current
 
-    def outdated(self, live: LivePod) -> bool:
-        return self.revision(live) != self.revisions.update
+    def is_outdated(self, live: LivePod) -> bool:
+        return self.revision_of(live) != self.revisions.update
 
     # The steps of a sync
 
@@ -163,7 +163,7 @@ class StatefulSetSync:
         if self.item.metadata.deletion_timestamp is not None:
             return
         if self.deletes_claims:
-            collect_claims(self.world, self.item)
+            collect_garbage_claims(self.world, self.item)
         if reason := self._why_strategy_is_not_simulated():
             self.world.not_checked[str(self.owner)] = reason
         if self.item.recreates and self._delete_old_pods():
@@ -189,7 +189,7 @@ class StatefulSetSync:
 
         Upstream: recreateDeleteAndWait.
         """
-        old = list(filter(self.outdated, (*self.replicas.values(), *self.condemned)))
+        old = list(filter(self.is_outdated, (*self.replicas.values(), *self.condemned)))
         for live in old:
             if not live.terminating:
                 self.world.delete(live.key, why="its revision is old")
@@ -234,7 +234,7 @@ class StatefulSetSync:
         if live.terminal:
             self.world.delete(live.key, why="it has ended")
             return False
-        if self.spec.ordered and (live.terminating or not self.available(live)):
+        if self.spec.ordered and (live.terminating or not self.is_available(live)):
             return False
         # A pod that was condemned and is wanted again must no longer take its claims with it.
         if self.deletes_claims:
@@ -259,7 +259,7 @@ class StatefulSetSync:
         if refusal is None:
             ensure_claims(self.world, self.item, name)
         pod = pod_from_template(template, self.item, name, labels, self.world.timestamp())
-        pod = with_claims(pod, claims_of(self.item, name))
+        pod = with_claims(pod, claim_names_of(self.item, name))
         created = self.world.create(self.world.admission.admit_pod(pod), self.owner, refusal)
         if created:
             self.may_create -= 1
@@ -275,7 +275,7 @@ class StatefulSetSync:
         if not self.spec.has_rolling_update:
             # Without a partition, the number of pods with the current revision takes its place.
             staying = (live for live in self.replicas.values() if not live.terminating)
-            first_updated_index = sum(self.revision(live) == current for live in staying)
+            first_updated_index = sum(self.revision_of(live) == current for live in staying)
         if self.spec.strategy == ROLLING_UPDATE and index < first_updated_index:
             return current
         return self.revisions.update
@@ -287,7 +287,7 @@ class StatefulSetSync:
         """
         if self.deletes_claims:
             for live in self.condemned:
-                own_claims(self.world, self.item, live)
+                make_pod_own_claims(self.world, self.item, live)
         first_unhealthy = self._first_unhealthy() if self.condemned else None
         for live in self.condemned:
             if live.terminating:
@@ -295,7 +295,7 @@ class StatefulSetSync:
                     return False
                 continue
             # With OrderedReady, an unavailable pod is deleted only if no lower one is unhealthy.
-            if self.spec.ordered and not self.available(live) and live is not first_unhealthy:
+            if self.spec.ordered and not self.is_available(live) and live is not first_unhealthy:
                 return False
             self.world.delete(live.key, why="scaled down")
             if self.spec.ordered:
@@ -332,7 +332,7 @@ class StatefulSetSync:
         """Delete the first outdated pod among these indexes, if all before it are available."""
         for index in targets:
             live = self.current_pod(index)
-            if live is not None and self.outdated(live) and not live.terminating:
+            if live is not None and self.is_outdated(live) and not live.terminating:
                 self.world.delete(live.key, why="its revision is old")
                 return
             if self.unavailable(live):
@@ -350,7 +350,7 @@ class StatefulSetSync:
             if budget <= 0:
                 return
             live = self.replicas[index]
-            if self.outdated(live) and not live.terminating:
+            if self.is_outdated(live) and not live.terminating:
                 self.world.delete(live.key, why="its revision is old")
                 budget -= 1
 
@@ -364,7 +364,7 @@ class StatefulSetSync:
         broken = [
             live
             for live in reversed(self.replicas.values())
-            if self.unavailable(live) and self.outdated(live) and not live.terminating
+            if self.unavailable(live) and self.is_outdated(live) and not live.terminating
         ]
         unavailable_count = self._count_unavailable()
         if unavailable_count >= limit and not broken:
@@ -385,7 +385,7 @@ class StatefulSetSync:
         pods = [live for live in self.world.store.pods_of(self.owner) if not live.terminal]
         if not can_complete or len(pods) != self.spec.replicas:
             return
-        if all(live.ready and not live.terminating and not self.outdated(live) for live in pods):
+        if all(live.ready and not live.terminating and not self.is_outdated(live) for live in pods):
             self.revisions = self.revisions.with_update_completed()
 
 
@@ -404,9 +404,9 @@ class StatefulSetController(RevisionController[StatefulSet]):
         reconciliation.run()
         self.revisions = reconciliation.revisions
 
-    def held_by(self, old: Sequence[LivePod], *, healthy: bool) -> str:
+    def why_update_is_held(self, old: Sequence[LivePod], *, healthy: bool) -> str:
         if not healthy or not self.item.replaces_pods:
-            return super().held_by(old, healthy=healthy)
+            return super().why_update_is_held(old, healthy=healthy)
         spec = _spec_of(self.item, self.world.server)
         first_updated = spec.start + spec.partition
         if old and all((live.ordinal or 0) < first_updated for live in old):
@@ -416,7 +416,7 @@ class StatefulSetController(RevisionController[StatefulSet]):
             )
         return ""
 
-    def method(self) -> str:
+    def describe_replacement(self) -> str:
         return "Recreate stops all old pods before it creates any" if self.item.recreates else ""
 
     def pods_to_delete(self, active: Sequence[LivePod], count: int) -> Sequence[LivePod]:

@@ -46,7 +46,7 @@ def deletes_claims_when_scaled(item: StatefulSet) -> bool:
     )
 
 
-def claims_of(item: Workload, pod_name: str) -> dict[str, str]:
+def claim_names_of(item: Workload, pod_name: str) -> dict[str, str]:
     """Return the names of one StatefulSet pod's claims, by volume name."""
     return {
         claim.metadata.name: f"{claim.metadata.name}-{pod_name}" for claim in item.claim_templates
@@ -75,7 +75,7 @@ def ensure_claims(world: World, item: Workload, pod_name: str) -> None:
     existed = initial_snapshot.get(type(item), f"{item.namespace}/{item.name}") is not None
     if existed and not initial_snapshot.read(PersistentVolumeClaim, item.namespace):
         return
-    names = claims_of(item, pod_name)
+    names = claim_names_of(item, pod_name)
     world.create_claims(
         PersistentVolumeClaim(
             metadata=ObjectMeta(
@@ -89,7 +89,7 @@ def ensure_claims(world: World, item: Workload, pod_name: str) -> None:
     )
 
 
-def own_claims(world: World, item: StatefulSet, live: LivePod) -> None:
+def make_pod_own_claims(world: World, item: StatefulSet, live: LivePod) -> None:
     """Make a scaled-down pod the owner of its claims, so that they are deleted with it."""
     reference = OwnerReference(_POD_KIND, live.pod.name, live.uid, "v1", controller=True)
     _set_owner_references(world, item, live, (reference,))
@@ -168,7 +168,7 @@ def _existing_claims(
 ) -> Iterator[PersistentVolumeClaim]:
     """Yield the existing claims that the workload's claim templates give to this pod."""
     claims = world.snapshot.all(PersistentVolumeClaim)
-    for name in claims_of(item, live.pod.name).values():
+    for name in claim_names_of(item, live.pod.name).values():
         claim = claims.get(f"{item.namespace}/{name}")
         if claim is not None:
             yield claim
@@ -205,7 +205,7 @@ def _set_owner_references(
         world.set_objects(changed)
 
 
-def collect_claims(world: World, item: StatefulSet) -> None:
+def collect_garbage_claims(world: World, item: StatefulSet) -> None:
     """Delete the claims that have lost their owners, as the garbage collector does.
 
     This applies to claims that are owned only by pods, once all of these pods are gone.
@@ -217,7 +217,7 @@ def collect_claims(world: World, item: StatefulSet) -> None:
             continue
         if any(owner.kind != _POD_KIND or _owner_exists(world, claim, owner) for owner in owners):
             continue
-        user_pod_key = world.store.user_of(claim)
+        user_pod_key = world.store.pod_using_claim(claim)
         if user_pod_key is None:
             snapshot = snapshot.without_object(PersistentVolumeClaim, key)
         else:

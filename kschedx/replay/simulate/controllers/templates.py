@@ -15,7 +15,7 @@ from kschedx.model.api.change import fingerprint
 from kschedx.model.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.model.api.pod import Pod, PodStatus, PodTemplate
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.snapshot.admission.unread_fields import as_written
+from kschedx.model.snapshot.admission.unread_fields import without_added_annotations
 from kschedx.model.snapshot.kinds import BY_TYPE
 
 
@@ -26,7 +26,7 @@ def template_hash(template: PodTemplate) -> str:
     The annotations that kschedx adds to templates do not affect it. The result is cached, because
     controllers ask for it at every sync.
     """
-    return fingerprint(as_written(template))
+    return fingerprint(without_added_annotations(template))
 
 
 def pod_suffix(serial: int) -> str:

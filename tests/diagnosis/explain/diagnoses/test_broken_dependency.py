@@ -10,7 +10,7 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
 from kschedx.model.api.workloads.deployment import Deployment
-from kschedx.model.cluster.printed_commands import with_source
+from kschedx.model.cluster.printed_commands import with_source_options
 from kschedx.output.reports.explanation import Explanation
 from tests.builders import node, pod, snapshot
 from tests.diagnosis.explain.cards import parts_of
@@ -208,4 +208,4 @@ def test_deleting_a_dead_node_is_offered_for_a_daemon(kind: str, ready: str, off
 def test_a_suggested_question_reads_the_same_cluster(command: str, expected: str) -> None:
     arguments = ("why", "c/d", "-f", "my file", "--details", "--context=prod")
 
-    assert with_source(command, arguments) == expected
+    assert with_source_options(command, arguments) == expected

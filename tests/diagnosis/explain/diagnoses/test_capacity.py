@@ -348,7 +348,7 @@ def test_event_of_the_scheduler_is_not_taken_for_karpenters() -> None:
 def test_plausible_request_is_not_called_a_mistake() -> None:
     fixes = explained(node("a"), wanted("64")).fixes
 
-    assert [edit for fix in fixes.items for edit in fix.edits if edit.corrects] == []
+    assert [edit for fix in fixes.items for edit in fix.edits if edit.corrects_misspelling] == []
 
 
 def test_corrected_unit_is_the_first_fix() -> None:

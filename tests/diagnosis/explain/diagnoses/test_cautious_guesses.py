@@ -4,7 +4,9 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.diagnosis.explain.diagnoses.scheduler.other_schedulers import _meant
+from kschedx.diagnosis.explain.diagnoses.scheduler.other_schedulers import (
+    _likely_intended_scheduler,
+)
 from kschedx.model.ecosystem.schedulers import WELL_KNOWN
 from tests.diagnosis.explain.cards import parts_of
 from tests.questions import QUESTIONS, ask
@@ -24,7 +26,7 @@ from tests.questions import QUESTIONS, ask
     ],
 )
 def test_only_a_near_miss_of_a_well_known_scheduler_is_a_typo(name: str, meant: str) -> None:
-    assert _meant(name, WELL_KNOWN) == meant
+    assert _likely_intended_scheduler(name, WELL_KNOWN) == meant
 
 
 @pytest.mark.parametrize(

@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from kschedx.model.api.pod import MIRROR
+from kschedx.model.api.pod import MIRROR_POD_ANNOTATION
 from tests.builders import node, pod
 from tests.diagnosis.explain.diagnoses.reported import WAITING, event, explained, made, told
 
@@ -45,7 +45,7 @@ def test_only_an_old_pod_is_said_to_have_waited_in_vain() -> None:
     [
         (made("09:30"), True),
         (made("08:00"), False),
-        ({**made("09:30"), "annotations": {MIRROR: "x"}}, False),
+        ({**made("09:30"), "annotations": {MIRROR_POD_ANNOTATION: "x"}}, False),
     ],
 )
 def test_missed_pod_is_deleted_if_newer_ones_started(other: dict[str, Any], deletes: bool) -> None:

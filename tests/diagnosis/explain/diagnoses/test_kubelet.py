@@ -14,7 +14,7 @@ from kschedx.base.record import replace
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.replicaset import ReplicaSet
-from kschedx.model.snapshot.files.save import encode_snapshot, write
+from kschedx.model.snapshot.files.save import encode_snapshot, write_snapshot_file
 from tests.builders import node, pod, setup, snapshot
 from tests.diagnosis.explain.diagnoses.placed_pods import (
     NO_IP,
@@ -185,7 +185,7 @@ def test_headline_names_the_cause(objects: tuple[Object, ...], code: str, words:
 @pytest.mark.parametrize("objects", [case[0] for case in CASES.values()], ids=CASES)
 def test_snapshot_gives_the_same_diagnosis(objects: tuple[Object, ...], tmp_path: Path) -> None:
     whole, saved, redacted = (str(tmp_path / f"{name}.json") for name in "abc")
-    write(encode_snapshot(held(*objects)), Path(whole))
+    write_snapshot_file(encode_snapshot(held(*objects)), Path(whole))
     assert ask("snapshot", saved, "-f", whole).code == 0
     assert ask("snapshot", redacted, "--redact", "-f", whole).code == 0
 

@@ -32,7 +32,7 @@ def test_tainted_workers_decide_and_the_toleration_comes_first(master: Any) -> N
     )
     assert found.funnel[-1].nodes == ("w1",)
     edits = [edit for fix in found.fixes.items for edit in fix.edits]
-    assert {edit.like for edit in edits if isinstance(edit, AddNode)} == {"w1"}
+    assert {edit.copied_node for edit in edits if isinstance(edit, AddNode)} == {"w1"}
 
 
 @pytest.mark.parametrize("taints", [[], [{"key": ROLE, "effect": "NoSchedule"}]])

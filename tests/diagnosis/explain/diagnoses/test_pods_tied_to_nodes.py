@@ -1,6 +1,6 @@
 """A static pod or a DaemonSet pod is never sent to another node."""
 
-from kschedx.model.api.pod import MIRROR
+from kschedx.model.api.pod import MIRROR_POD_ANNOTATION
 from tests.builders import node, pod
 from tests.diagnosis.explain.cards import parts_of
 from tests.diagnosis.explain.diagnoses.answers import answer
@@ -9,7 +9,7 @@ TAINTED = node(taints=[{"key": "reserved", "effect": "NoSchedule"}])
 
 
 def test_the_schedulers_rules_do_not_apply_to_a_static_pod() -> None:
-    found = answer(TAINTED, pod(node="n1", metadata={"annotations": {MIRROR: "x"}}))
+    found = answer(TAINTED, pod(node="n1", metadata={"annotations": {MIRROR_POD_ANNOTATION: "x"}}))
 
     assert found.placement is not None
     assert (found.diagnosis.code, found.placement.drift) == ("has-a-node", ())

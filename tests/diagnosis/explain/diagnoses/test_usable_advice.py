@@ -5,13 +5,13 @@ from typing import Any
 
 import pytest
 
-from kschedx.advice.edits.resources import largest_request
+from kschedx.advice.edits.resources import mildest_fitting_cut
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.base.record import replace
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.events import Reported
+from kschedx.model.cluster.events import ReportedMessage
 from tests.builders import node, pod, replay, setup, snapshot
 from tests.diagnosis.explain.diagnoses.answers import ROLE, advice, answer
 from tests.diagnosis.explain.diagnoses.placed_pods import (
@@ -90,7 +90,7 @@ def test_a_single_computer_is_only_repaired(labels: dict[str, str], adds: bool) 
 )
 def test_a_lowered_request_is_round(before: int, free: int, after: int) -> None:
     requesting, cluster = pod(requests={"cpu": f"{before}m"}), replay(snapshot()).cluster
-    edit = largest_request(
+    edit = mildest_fitting_cut(
         requesting,
         requesting.spec.containers[0],
         "cpu",
@@ -171,7 +171,7 @@ def test_reservations_are_suspected_only_with_few_pods(pods: int, first: str) ->
     ],
 )
 def test_go_structs_are_not_quoted(message: str, quote: str) -> None:
-    assert Reported.of("Failed", message).quote == quote
+    assert ReportedMessage.of("Failed", message).quote == quote
 
 
 def test_a_planned_pod_is_not_recreated(tmp_path) -> None:

@@ -3,7 +3,11 @@
 import pytest
 
 from kschedx.model.api.pod import Pod, Toleration
-from kschedx.model.cluster.mutations.addition import AdditionSource, additions_of, assumptions_on
+from kschedx.model.cluster.mutations.addition import (
+    AdditionSource,
+    additions_of,
+    describe_additions,
+)
 from kschedx.model.cluster.mutations.example import Example, example_workload_of
 from kschedx.model.cluster.mutations.mutation import Mutation
 from kschedx.model.cluster.mutations.new_pod import replacement_of
@@ -30,7 +34,7 @@ PROXY = {"sidecars": [container("proxy", "500m")]}
 
 
 def assumed(made):
-    return list(assumptions_on([made], assumed=True))
+    return list(describe_additions([made], assumed=True))
 
 
 def test_unknown_sidecar_is_carried_over_to_a_changed_template():

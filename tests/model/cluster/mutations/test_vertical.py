@@ -2,7 +2,7 @@
 
 import pytest
 
-from kschedx.model.cluster.mutations.addition import assumptions_on
+from kschedx.model.cluster.mutations.addition import describe_additions
 from tests.model.cluster.mutations.objects import (
     container,
     cpu_of,
@@ -96,4 +96,4 @@ def test_autoscaler_acts_only_through_its_webhook(others, cpu, is_assumed):
     made = next_pod(deployment(template()), [vpa("6"), *others])
 
     assert cpu_of(made) == {"app": cpu}
-    assert any(assumptions_on([made], assumed=True)) == is_assumed
+    assert any(describe_additions([made], assumed=True)) == is_assumed

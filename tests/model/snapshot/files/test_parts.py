@@ -189,7 +189,7 @@ def test_items_without_a_kind_get_it_from_the_support_bundle() -> None:
     text = json.dumps({"kind": "List", "items": pods}).encode()
     builder = SnapshotBuilder()
     place = BundleEntry(kinds.BY_TYPE[Pod], "default")
-    decode.read_document(Document("pods/default.json", text, place=place), builder)
+    decode.read_document(Document("pods/default.json", text, bundle_entry=place), builder)
     assert len(builder.snapshot().all(Pod)) == 20
 
 

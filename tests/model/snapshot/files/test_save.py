@@ -15,7 +15,7 @@ from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
 from kschedx.model.api.pod import Pod
 from kschedx.model.snapshot.files.load import read_files
-from kschedx.model.snapshot.files.save import encode_snapshot, trim_snapshot, write
+from kschedx.model.snapshot.files.save import encode_snapshot, trim_snapshot, write_snapshot_file
 from kschedx.model.snapshot.kinds import ADD_ONS
 from kschedx.model.snapshot.snapshot import Snapshot
 from tests.builders import budget, node, pod, snapshot
@@ -32,7 +32,7 @@ def taken() -> Snapshot:
 
 def test_a_saved_snapshot_is_read_back_unchanged(tmp_path: Path) -> None:
     path = tmp_path / "s.json"
-    write(encode_snapshot(taken()), path)
+    write_snapshot_file(encode_snapshot(taken()), path)
 
     from_file = replace(taken(), may_lack_fields=True)
     assert replace(read_files([str(path)]), sources={}) == from_file
@@ -76,8 +76,8 @@ def test_only_relevant_annotations_are_kept() -> None:
 
 def test_gz_suffix_gives_a_reproducible_gzip_file(tmp_path: Path) -> None:
     one, two = tmp_path / "a.json.gz", tmp_path / "b.json.gz"
-    write(encode_snapshot(taken()), one)
-    write(encode_snapshot(taken()), two)
+    write_snapshot_file(encode_snapshot(taken()), one)
+    write_snapshot_file(encode_snapshot(taken()), two)
 
     assert one.read_bytes() == two.read_bytes()
     assert gzip.decompress(one.read_bytes()) == b"".join(encode_snapshot(taken()))
@@ -86,7 +86,7 @@ def test_gz_suffix_gives_a_reproducible_gzip_file(tmp_path: Path) -> None:
 def test_write_returns_the_compressed_size(tmp_path: Path) -> None:
     path = tmp_path / "s.json.gz"
 
-    assert write(encode_snapshot(taken()), path) == path.stat().st_size
+    assert write_snapshot_file(encode_snapshot(taken()), path) == path.stat().st_size
 
 
 def breaking() -> Iterator[bytes]:
@@ -101,7 +101,7 @@ def test_a_failure_leaves_no_partial_file(tmp_path: Path, before: bytes | None) 
         path.write_bytes(before)
 
     with pytest.raises(RuntimeError):
-        write(breaking(), path)
+        write_snapshot_file(breaking(), path)
 
     assert [file.name for file in tmp_path.iterdir()] == ([] if before is None else ["s.json"])
     assert before is None or path.read_bytes() == before
@@ -113,7 +113,7 @@ def test_links_and_file_modes_are_kept(tmp_path: Path) -> None:
     target.chmod(0o600)
     link.symlink_to(target)
 
-    write([b"new"], link)
+    write_snapshot_file([b"new"], link)
 
     assert (link.is_symlink(), target.read_text()) == (True, "new")
     assert stat.S_IMODE(target.stat().st_mode) == 0o600
@@ -124,7 +124,7 @@ def test_snapshot_can_be_written_to_a_pipe(tmp_path: Path) -> None:
     os.mkfifo(pipe)
     reader = os.open(pipe, os.O_RDONLY | os.O_NONBLOCK)
     try:
-        assert write([b"a", b"b"], pipe) == 2
+        assert write_snapshot_file([b"a", b"b"], pipe) == 2
         assert os.read(reader, 10) == b"ab"
     finally:
         os.close(reader)
@@ -133,6 +133,6 @@ def test_snapshot_can_be_written_to_a_pipe(tmp_path: Path) -> None:
 @pytest.mark.parametrize("name", [".", "no/such/folder/s.json"])
 def test_unwritable_file_is_an_error(tmp_path: Path, name: str) -> None:
     with pytest.raises(KschedxError) as caught:
-        write([b""], tmp_path / name)
+        write_snapshot_file([b""], tmp_path / name)
 
     assert (caught.value.code, caught.value.exit_code) == ("not-written", 3)

@@ -8,7 +8,7 @@ import pytest
 
 from kschedx.base.errors import KschedxError
 from kschedx.model.snapshot.files.limits import DEFAULT_MAX_BYTES
-from kschedx.model.snapshot.files.sources import Document, documents, example_names
+from kschedx.model.snapshot.files.sources import Document, example_names, load_documents
 
 TEXT = b'{"kind": "Pod"}'
 
@@ -21,7 +21,7 @@ def written(path: Path, content: bytes = TEXT) -> str:
 
 def refusal(source: str, max_bytes: int = DEFAULT_MAX_BYTES) -> KschedxError:
     with pytest.raises(KschedxError) as refused:
-        list(documents(source, max_bytes))
+        list(load_documents(source, max_bytes))
     return refused.value
 
 
@@ -41,14 +41,14 @@ ENCODED = {
 def test_file_is_converted_to_utf_8(tmp_path: Path, content: bytes) -> None:
     name = written(tmp_path / "f.json", content)
 
-    assert list(documents(name)) == [Document(name, TEXT)]
+    assert list(load_documents(name)) == [Document(name, TEXT)]
 
 
 def test_folder_is_read_in_order_without_hidden_files(tmp_path: Path) -> None:
     for name in ("b/x.yaml", "b/.git/y.yaml", "a.json", "notes.txt", "c/z.YML.gz", "b.tar.gz"):
         written(tmp_path / name)
 
-    read = list(documents(str(tmp_path)))
+    read = list(load_documents(str(tmp_path)))
 
     assert [Path(d.name).relative_to(tmp_path).as_posix() for d in read] == [
         "a.json",
@@ -61,12 +61,12 @@ def test_folder_is_read_in_order_without_hidden_files(tmp_path: Path) -> None:
 def test_dash_reads_standard_input(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO(TEXT)))
 
-    assert list(documents("-")) == [Document("standard input", TEXT)]
+    assert list(load_documents("-")) == [Document("standard input", TEXT)]
 
 
 @pytest.mark.parametrize("name", example_names())
 def test_bundled_examples_can_be_read(name: str) -> None:
-    (document,) = documents(f"example:{name}")
+    (document,) = load_documents(f"example:{name}")
 
     assert document.name == f"example:{name}"
     assert document.content
@@ -113,7 +113,7 @@ def test_archive_is_read_file_by_file(tmp_path: Path) -> None:
         archive.addfile(member, io.BytesIO(TEXT))
     name = written(tmp_path / "bundle.tar.gz", packed.getvalue())
 
-    assert list(documents(name)) == [Document(f"{name}/f.json", TEXT, discovered=True)]
+    assert list(load_documents(name)) == [Document(f"{name}/f.json", TEXT, discovered=True)]
 
 
 BROKEN = {
@@ -147,14 +147,14 @@ def test_file_of_many_tiny_values_exceeds_the_size_limit(tmp_path: Path) -> None
     name = written(tmp_path / "f.json", b"[" + b"{}," * 50_000 + b"{}]")
 
     assert refusal(name, 200_000).code == "too-large"
-    assert len(list(documents(name, 2_000_000))) == 1
+    assert len(list(load_documents(name, 2_000_000))) == 1
 
 
 def test_the_limit_counts_all_files_of_a_folder(tmp_path: Path) -> None:
     for name in ("a.json", "b.json"):
         written(tmp_path / name)
 
-    assert len(list(documents(str(tmp_path), 2 * len(TEXT)))) == 2
+    assert len(list(load_documents(str(tmp_path), 2 * len(TEXT)))) == 2
     refused = refusal(str(tmp_path), 2 * len(TEXT) - 1)
     assert refused.message == f"{tmp_path}/b.json: too much text, the limit is 29"
 

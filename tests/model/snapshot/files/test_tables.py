@@ -13,7 +13,11 @@ from kschedx.cli.main import run
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.snapshot.files.load import read_files
-from kschedx.model.snapshot.files.save import encode_snapshot, with_short_digests, write
+from kschedx.model.snapshot.files.save import (
+    encode_snapshot,
+    with_short_digests,
+    write_snapshot_file,
+)
 from kschedx.model.snapshot.snapshot import Snapshot
 from tests import every_field
 from tests.builders import node, pod, snapshot
@@ -158,10 +162,10 @@ def test_a_new_pod_finds_an_image_with_a_short_digest(option: str, capsys: Captu
     policy = {"apiVersion": "v1", "kind": "Policy", "priorities": priorities}
     Path("policy.json").write_text(json.dumps(policy))
     cluster = snapshot(holder(IMAGE), node("n2"))
-    write(encode_snapshot(snapshot(user(IMAGE))), Path("new.json"))
+    write_snapshot_file(encode_snapshot(snapshot(user(IMAGE))), Path("new.json"))
 
     def scores(saved: Snapshot) -> str:
-        write(encode_snapshot(saved), Path("s.json"))
+        write_snapshot_file(encode_snapshot(saved), Path("s.json"))
         return output(f"score new -f s.json --with new.json -o json {option}", capsys)
 
     assert scores(with_short_digests(cluster)) == scores(cluster)
@@ -170,6 +174,6 @@ def test_a_new_pod_finds_an_image_with_a_short_digest(option: str, capsys: Captu
 
 def test_redaction_keeps_a_short_digest_and_the_full_one_together() -> None:
     cluster = with_short_digests(snapshot(holder(IMAGE), node("n2")))
-    write(encode_snapshot(cluster.with_objects([user(IMAGE)])), Path("s.json"))
+    write_snapshot_file(encode_snapshot(cluster.with_objects([user(IMAGE)])), Path("s.json"))
 
     assert run(["snapshot", "public.json", "--redact", "-f", "s.json"]) == 0

@@ -13,7 +13,7 @@ from kschedx.model.snapshot.files.yaml_values import (
     Scalar,
     documents,
     read_value,
-    resolve,
+    resolve_scalar,
 )
 from tests.model.snapshot.files.scalars import SCALARS
 
@@ -24,12 +24,12 @@ def values(text: str) -> list[Any]:
 
 @pytest.mark.parametrize(("text", "value"), SCALARS.items(), ids=repr)
 def test_scalar_is_resolved_as_in_go(text: str, value: Scalar) -> None:
-    assert resolve(text) == value
-    assert type(resolve(text)) is type(value)
+    assert resolve_scalar(text) == value
+    assert type(resolve_scalar(text)) is type(value)
 
 
 def test_nan_is_a_float() -> None:
-    value = resolve(".nan")
+    value = resolve_scalar(".nan")
 
     assert isinstance(value, float)
     assert math.isnan(value)

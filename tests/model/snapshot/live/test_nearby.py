@@ -180,13 +180,13 @@ def test_right_to_list_only_the_events_of_the_own_namespace_gives_no_note() -> N
 def test_warnings_that_are_cut_off_give_a_note_and_spare_the_refusals(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(lister, "MAX_NEAR_ITEMS", TEAMS)
+    monkeypatch.setattr(lister, "MAX_SELECTED_ITEMS", TEAMS)
     noise = [event(pending("a/b"), f"Noise{number}") for number in range(TEAMS)]
 
     for scope in (POD, EVERYTHING):
         held = read(ListingServer([*noise, *troubled()]), scope)
 
-        assert held.notes == (f"{lister.CUT} Warnings of all namespaces",)
+        assert held.notes == (f"{lister.LIST_TRUNCATED} Warnings of all namespaces",)
         assert len(held.all(Event)) == TEAMS
 
 
@@ -195,8 +195,8 @@ def test_snapshot_file_says_that_warnings_were_cut_off(
 ) -> None:
     noise = [event(pending("a/b"), f"Noise{number}") for number in range(TEAMS)]
     path, noted = tmp_path / "snapshot.json", []
-    for limit in (lister.MAX_NEAR_ITEMS, TEAMS):
-        monkeypatch.setattr(lister, "MAX_NEAR_ITEMS", limit)
+    for limit in (lister.MAX_SELECTED_ITEMS, TEAMS):
+        monkeypatch.setattr(lister, "MAX_SELECTED_ITEMS", limit)
         held = read(ListingServer([*noise, *troubled()]), EVERYTHING)
         path.write_bytes(b"".join(encode_snapshot(trim_snapshot(held))))
         noted.append(any("more Warnings" in note for note in read_files([str(path)]).notes))
@@ -205,7 +205,7 @@ def test_snapshot_file_says_that_warnings_were_cut_off(
 
 
 def test_busy_namespace_is_not_read_to_its_end_for_one_pod(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(lister, "MAX_NEAR_ITEMS", 5)
+    monkeypatch.setattr(lister, "MAX_SELECTED_ITEMS", 5)
     pod = pending("shop/new", tried=False)
     noise = [event(pending("shop/b"), f"Noise{number}", "Normal") for number in range(100)]
     server = ListingServer([*noise, pod, event(pod, "Gated", "Normal")])

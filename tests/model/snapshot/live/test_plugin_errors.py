@@ -3,7 +3,7 @@
 import pytest
 
 from kschedx.model.snapshot.live.kubeconfig import EnvironmentVariable, ExecConfig
-from kschedx.model.snapshot.live.plugin import plain_words
+from kschedx.model.snapshot.live.plugin import sanitize_error_output
 
 PLUGIN = ExecConfig(
     command="login",
@@ -42,12 +42,12 @@ HIDDEN = {
 
 @pytest.mark.parametrize("text", SHOWN)
 def test_ordinary_errors_are_shown(text: str) -> None:
-    assert plain_words(f"{text}\n".encode(), PLUGIN) == text
+    assert sanitize_error_output(f"{text}\n".encode(), PLUGIN) == text
 
 
 @pytest.mark.parametrize(("text", "shown"), HIDDEN.items())
 def test_possible_secrets_are_hidden(text: str, shown: str) -> None:
-    assert plain_words(text.encode(), PLUGIN) == shown
+    assert sanitize_error_output(text.encode(), PLUGIN) == shown
 
 
 @pytest.mark.parametrize(
@@ -59,4 +59,4 @@ def test_possible_secrets_are_hidden(text: str, shown: str) -> None:
     ],
 )
 def test_an_ordinary_word_may_be_a_secret(text: str, shown: str) -> None:
-    assert plain_words(text.encode(), PLUGIN) == shown
+    assert sanitize_error_output(text.encode(), PLUGIN) == shown

@@ -122,11 +122,11 @@ NOT_KEPT = {
         "for the pods that `check` derives; the test of sets has those that are read"
     ),
     "PodRules.labels[]": "likewise",
-    "Additions.labels": "the fields of sets of pods",
+    "OperatorAdditions.labels": "the fields of sets of pods",
     "Additions.labels[][]": "for the pods that `check` derives",
-    "Additions.more_labels": "the path of a field",
+    "OperatorAdditions.more_labels": "the path of a field",
     "SCALERS_BY_LABEL[]": "texts for messages",
-    "Cloud.in_node": "names of clusters and regions, for which a command has placeholders",
+    "Cloud.node_sources": "names of clusters and regions, for which a command has placeholders",
     **dict.fromkeys(
         ("OF_MACHINES", "SET_LABEL", "PoolOptions.options", "PoolOptions.own_resources"),
         "only for commands, which redacted names make useless",

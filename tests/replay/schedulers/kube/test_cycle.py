@@ -2,12 +2,12 @@
 
 import pytest
 
-from kschedx.model.api.release import NEWEST, OLDEST, Release, parse_release
+from kschedx.model.api.release import NEWEST_MINOR, OLDEST_MINOR, Release, parse_release
 from kschedx.replay.schedulers.kube.cycle import KubeScheduler
 from tests.builders import cluster, node, pod, pod_view
 
 
-@pytest.mark.parametrize("minor", range(OLDEST, NEWEST + 1))
+@pytest.mark.parametrize("minor", range(OLDEST_MINOR, NEWEST_MINOR + 1))
 def test_scheduler_name_has_no_mark_for_a_supported_version(minor: int) -> None:
     assert KubeScheduler(Release(minor, 2)).name == f"kube-scheduler 1.{minor}.2"
 

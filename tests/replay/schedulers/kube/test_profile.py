@@ -134,13 +134,13 @@ ALL_POINTS = {
 def test_unmodelled_plugin_keeps_its_extension_points() -> None:
     plugins = {"enabled": [{"name": "Own"}]}
 
-    assert profile(score=plugins, permit=plugins).unknown == {"Own": {"score", "permit"}}
-    assert profile(multiPoint=plugins).unknown == {"Own": ALL_POINTS}
+    assert profile(score=plugins, permit=plugins).unmodelled == {"Own": {"score", "permit"}}
+    assert profile(multiPoint=plugins).unmodelled == {"Own": ALL_POINTS}
     assert profile(
         multiPoint=plugins,
         filter={"disabled": [{"name": "Own"}]},
         score={"disabled": [{"name": "*"}]},
-    ).unknown == {"Own": ALL_POINTS - {"filter", "score"}}
+    ).unmodelled == {"Own": ALL_POINTS - {"filter", "score"}}
 
 
 def test_custom_queue_sort_plugin_matters_only_in_simulations() -> None:
@@ -154,7 +154,7 @@ def test_custom_queue_sort_plugin_matters_only_in_simulations() -> None:
 def test_custom_bind_plugins_are_ignored() -> None:
     plugins = {"enabled": [{"name": "Own"}]}
 
-    assert profile(bind=plugins, postBind=plugins).unknown == {}
+    assert profile(bind=plugins, postBind=plugins).unmodelled == {}
 
 
 def test_post_filters_follow_the_profile() -> None:

@@ -88,14 +88,14 @@ def test_an_event_that_no_rejecting_plugin_registers_wakes_nobody() -> None:
 def test_back_off_doubles_up_to_ten_seconds(attempts: int, seconds: int) -> None:
     entry = QueuedPod(_view("a"), 100, 1, attempts, FIT)
 
-    assert _queue().expiry(entry) == 100 + seconds
+    assert _queue().backoff_end(entry) == 100 + seconds
 
 
 def test_since_1_33_the_end_of_a_back_off_is_cut_to_the_second() -> None:
     entry = QueuedPod(_view("a"), Fraction(1005, 10), 1, 1, FIT)
 
-    assert _queue("1.33").expiry(entry) == 101
-    assert _queue("1.32").expiry(entry) == Fraction(1015, 10)
+    assert _queue("1.33").backoff_end(entry) == 101
+    assert _queue("1.32").backoff_end(entry) == Fraction(1015, 10)
 
 
 @pytest.mark.parametrize(("version", "tried"), [("1.32", []), ("1.33", ["a"]), ("1.35", ["a"])])

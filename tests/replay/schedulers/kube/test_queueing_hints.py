@@ -8,7 +8,7 @@ from kschedx.model.api.release import parse_release
 from kschedx.model.cluster.accounting import Accounting
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.replay.engine.queue import PodChangeKind, PodEvent
-from kschedx.replay.schedulers.kube.queueing_hints import wakes
+from kschedx.replay.schedulers.kube.queueing_hints import requeuing_plugin
 from tests.builders import pod
 
 HOST = "kubernetes.io/hostname"
@@ -177,7 +177,7 @@ def test_pod_deletion_requeues_the_pods_that_it_may_help(case: str) -> None:
     plugin, waiting, gone, version, woken = DELETED[case]
     event = PodEvent(PodChangeKind.DELETED, _view("gone", node="n1", **gone))
 
-    found = wakes([plugin], event, _view("waits", **waiting), parse_release(version))
+    found = requeuing_plugin([plugin], event, _view("waits", **waiting), parse_release(version))
 
     assert found == (plugin if woken else None)
 
@@ -195,7 +195,7 @@ def test_pod_binding_requeues_the_pods_that_it_may_help(case: str) -> None:
     plugin, spec, woken = ADDED[case]
     event = PodEvent(PodChangeKind.ADDED, _view("new", node="n1", labels=WEB))
 
-    found = wakes([plugin], event, _view("waits", spec=spec), parse_release("1.35"))
+    found = requeuing_plugin([plugin], event, _view("waits", spec=spec), parse_release("1.35"))
 
     assert found == (plugin if woken else None)
 
@@ -204,6 +204,6 @@ def test_hint_of_one_plugin_is_enough_to_requeue() -> None:
     event = PodEvent(PodChangeKind.DELETED, _view("gone", node="n1"))
     rejected_by = ["NodeAffinity", "NodeResourcesFit"]
 
-    found = wakes(rejected_by, event, _view("waits"), parse_release("1.35"))
+    found = requeuing_plugin(rejected_by, event, _view("waits"), parse_release("1.35"))
 
     assert found == "NodeResourcesFit"

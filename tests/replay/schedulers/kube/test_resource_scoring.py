@@ -6,7 +6,7 @@ from hypothesis import strategies as st
 
 from kschedx.base.errors import KschedxError
 from kschedx.model.api.plugin_args import UtilizationShapePoint
-from kschedx.replay.schedulers.kube.resource_scoring import utilization_shape
+from kschedx.replay.schedulers.kube.resource_scoring import parse_utilization_shape
 from kschedx.replay.schedulers.shared.utilization import UtilizationShape
 
 LINE = UtilizationShape(((20, 100), (50, 99), (80, 0)))
@@ -17,7 +17,7 @@ LINE = UtilizationShape(((20, 100), (50, 99), (80, 0)))
     [(0, 100), (20, 100), (21, 100), (49, 100), (50, 99), (51, 96), (65, 50), (80, 0), (100, 0)],
 )
 def test_piecewise_linear_score_rounds_towards_its_left_point(utilization: int, score: int) -> None:
-    assert LINE.at(utilization) == score
+    assert LINE.score_at(utilization) == score
 
 
 @pytest.mark.parametrize(
@@ -26,7 +26,7 @@ def test_piecewise_linear_score_rounds_towards_its_left_point(utilization: int, 
 def test_score_is_computed_from_request_and_capacity(
     requested: int, capacity: int, score: int
 ) -> None:
-    assert LINE.of(requested, capacity) == score
+    assert LINE.score_usage(requested, capacity) == score
 
 
 POINTS = st.lists(
@@ -41,14 +41,14 @@ POINTS = st.lists(
 def test_scores_stay_between_their_neighbours(
     points: list[tuple[int, int]], utilization: int
 ) -> None:
-    shape = utilization_shape("X", [UtilizationShapePoint(u, s) for u, s in sorted(points)])
+    shape = parse_utilization_shape("X", [UtilizationShapePoint(u, s) for u, s in sorted(points)])
     around = [
         (low, high)
         for (left, low), (right, high) in pairwise(shape.points)
         if left <= utilization <= right
     ] or [(shape.points[0][1], shape.points[0][1]), (shape.points[-1][1], shape.points[-1][1])]
 
-    assert any(min(pair) <= shape.at(utilization) <= max(pair) for pair in around)
+    assert any(min(pair) <= shape.score_at(utilization) <= max(pair) for pair in around)
 
 
 @pytest.mark.parametrize(
@@ -56,4 +56,4 @@ def test_scores_stay_between_their_neighbours(
 )
 def test_invalid_utilization_shape_is_an_error(points: list[tuple[int, int]]) -> None:
     with pytest.raises(KschedxError):
-        utilization_shape("X", [UtilizationShapePoint(u, s) for u, s in points])
+        parse_utilization_shape("X", [UtilizationShapePoint(u, s) for u, s in points])

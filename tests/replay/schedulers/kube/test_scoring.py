@@ -2,7 +2,7 @@
 
 import pytest
 
-from kschedx.replay.schedulers.kube.scoring import nodes_sought
+from kschedx.replay.schedulers.kube.scoring import feasible_nodes_to_find
 
 
 @pytest.mark.parametrize(
@@ -24,4 +24,4 @@ from kschedx.replay.schedulers.kube.scoring import nodes_sought
 def test_number_of_nodes_to_find_follows_the_percentage(
     nodes: int, percentage: int | None, sought: int
 ) -> None:
-    assert nodes_sought(nodes, percentage) == sought
+    assert feasible_nodes_to_find(nodes, percentage) == sought

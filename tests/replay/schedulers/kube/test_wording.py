@@ -6,7 +6,7 @@ from kschedx.model.api.release import Release, parse_release
 from kschedx.replay.engine.causes import legacy, room
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.traces import PluginResult
-from kschedx.replay.schedulers.kube.wording import fit_error, text_of, texts_of
+from kschedx.replay.schedulers.kube.wording import fit_error, scheduler_message, scheduler_messages
 from tests.replay.engine.every_cause import EVERY_CAUSE
 from tests.replay.engine.group_causes import GROUP_CAUSES
 from tests.replay.schedulers.kube.texts import TEXTS
@@ -18,7 +18,7 @@ from tests.replay.schedulers.kube.texts import TEXTS
     ids=[f"{cause.code} in {version}" for cause, version, _ in TEXTS],
 )
 def test_cause_has_the_upstream_text_of_the_version(cause: Cause, version: str, text: str) -> None:
-    assert text_of(cause, parse_release(version)) == text
+    assert scheduler_message(cause, parse_release(version)) == text
 
 
 def test_every_cause_has_its_text() -> None:
@@ -31,8 +31,8 @@ def test_every_cause_has_its_text() -> None:
 def test_a_plugin_reports_a_text_once_for_each_node() -> None:
     ports = [room.HostPortTaken(port, "TCP", "0.0.0.0", "prod/a") for port in (80, 443)]
 
-    assert texts_of(PluginResult("NodePorts", tuple(ports)), Release()) == [
-        text_of(ports[0], Release())
+    assert scheduler_messages(PluginResult("NodePorts", tuple(ports)), Release()) == [
+        scheduler_message(ports[0], Release())
     ]
 
 

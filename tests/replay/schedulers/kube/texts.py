@@ -49,17 +49,17 @@ TEXTS: list[tuple[Cause, str, str]] = [
     ),
     (placement.AffinityTermsConflict(), "1.35", "pod affinity terms conflict"),
     (
-        placement.NodesNotSatisfying(("A", "B")),
+        placement.ExcludedByPreFilter(("A", "B")),
         "1.35",
         "node(s) didn't satisfy plugin(s) [A B]",
     ),
     (
-        placement.NodesNotSatisfying(("A", "B"), simultaneously=True),
+        placement.ExcludedByPreFilter(("A", "B"), simultaneously=True),
         "1.35",
         "node(s) didn't satisfy plugin(s) [A B] simultaneously",
     ),
     (
-        placement.NodesNotSatisfying(("A",), simultaneously=True),
+        placement.ExcludedByPreFilter(("A",), simultaneously=True),
         "1.35",
         "node(s) didn't satisfy plugin A",
     ),
@@ -106,12 +106,12 @@ TEXTS: list[tuple[Cause, str, str]] = [
         "node(s) didn't match pod affinity rules",
     ),
     (
-        neighbours.NoPodToBeNear("zone", "a", "", "", 1, elsewhere=True),
+        neighbours.PodAffinityNotMet("zone", "a", "", "", 1, elsewhere=True),
         "1.35",
         "node(s) didn't match pod affinity rules",
     ),
     (
-        neighbours.PodToBeApartFrom("zone", "a", "", "prod/a", 1),
+        neighbours.PodAntiAffinityConflict("zone", "a", "", "prod/a", 1),
         "1.35",
         "node(s) didn't match pod anti-affinity rules",
     ),

@@ -14,7 +14,7 @@ from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.replay.schedulers.legacy.cycle import LegacyScheduler
 from kschedx.replay.schedulers.legacy.priorities.inter_pod_affinity import InterPodAffinity
 from kschedx.replay.schedulers.legacy.priorities.nodes import (
-    ANNOTATION,
+    PREFER_AVOID_PODS_ANNOTATION,
     Equal,
     ImageLocality,
     NodeAffinity,
@@ -246,7 +246,7 @@ def test_image_locality_scores_nodes_by_their_images(size: int, expected: int) -
 
 
 def _avoiding(annotation: str) -> Node:
-    raw = {"metadata": {"name": "n1", "annotations": {ANNOTATION: annotation}}}
+    raw = {"metadata": {"name": "n1", "annotations": {PREFER_AVOID_PODS_ANNOTATION: annotation}}}
     return msgspec.convert(raw, Node)
 
 

@@ -88,7 +88,9 @@ def test_every_answer_names_the_ignored_fields() -> None:
     (remark,) = (r for r in explained.explanations[0].remarks if r.code == "unknown-fields")
     assert remark.message == ignored
     assert remark.facts == {"fields": ["spec.schedulingGates", "spec.topologySpreadConstraints"]}
-    assert ("Ignored", ignored) in preempt(held, PreemptQuestion("p"), SETUP).consequences()
+    assert ("Ignored", ignored) in preempt(
+        held, PreemptQuestion("p"), SETUP
+    ).consequence_paragraphs()
     assert ("Ignored", ignored) in score(held, "p", None, SETUP).paragraphs()
     every = render_why(why(held, WhyQuestion(), SETUP), Style())
     assert ignored in every

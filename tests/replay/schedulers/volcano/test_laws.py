@@ -11,10 +11,10 @@ from hypothesis import strategies as st
 
 from kschedx.model.api.quantity import PODS
 from kschedx.replay.schedulers.volcano.configuration import parse_text
-from kschedx.replay.schedulers.volcano.jobs import HOLDING
+from kschedx.replay.schedulers.volcano.jobs import ALLOCATED_STATUSES
 from kschedx.replay.schedulers.volcano.nodes import NodeInfo
 from kschedx.replay.schedulers.volcano.resources import TOLERANCE, Resources
-from kschedx.replay.schedulers.volcano.scheduler import run
+from kschedx.replay.schedulers.volcano.scheduler import run_actions
 from kschedx.replay.schedulers.volcano.session import Session
 from kschedx.replay.schedulers.volcano.world import SessionCache
 from tests.conformance.volcano import Object, cluster_of
@@ -80,7 +80,7 @@ def played(objects: list[Object], shares: str) -> Session:
     """The session at its end."""
     configuration = parse_text(CONFIGURATION.replace("SHARES", shares))
     session = Session(cluster_of(objects), configuration)
-    run(session)
+    run_actions(session)
     return session
 
 
@@ -93,7 +93,7 @@ def test_no_node_is_overcommitted(objects: list[Object], shares: str) -> None:
         for name, used in host.used.items():
             assert name == PODS or used < host.allocatable.get(name) + TOLERANCE
         # Neither pods that leave count, nor those whose eviction was undone: so it was measured.
-        assert len(session.kube.nodes[host.name].pods) <= host.max_tasks
+        assert len(session.kube_view.nodes[host.name].pods) <= host.max_tasks
 
 
 @conditional_law(examples=40)
@@ -109,7 +109,7 @@ def test_no_gang_starts_below_its_minimum(objects: list[Object], shares: str) ->
 
     for job in started:
         # Volcano counts pods that request nothing before they have a node.
-        assert job.count(HOLDING) + job.pending_best_effort >= job.min_available
+        assert job.count(ALLOCATED_STATUSES) + job.pending_best_effort >= job.min_available
 
 
 @conditional_law(examples=40)
@@ -132,7 +132,9 @@ def test_no_queue_exceeds_its_capability(objects: list[Object], shares: str) -> 
 class Forgetful(SessionCache):
     """Asks about every node each time."""
 
-    def of_each_node(self, question: Hashable, ask: Callable[[NodeInfo], Any]) -> Mapping[str, Any]:
+    def results_by_node(
+        self, question: Hashable, ask: Callable[[NodeInfo], Any]
+    ) -> Mapping[str, Any]:
         answers = {name: ask(node) for name, node in self._nodes.items()}
         return {name: answer for name, answer in answers.items() if answer is not None}
 

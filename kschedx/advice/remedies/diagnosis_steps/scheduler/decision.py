@@ -20,27 +20,27 @@ from kschedx.advice.kubectl.checks import Check
 from kschedx.advice.kubectl.diffs import field_diff
 from kschedx.advice.remedies.diagnosis_steps.common_steps import (
     ASK_PROVIDER,
-    check_step,
+    check_component_step,
     edit_step,
     events_step,
     find_pods_step,
     recreate_step,
 )
 from kschedx.advice.remedies.diagnosis_steps.own_spec import (
-    edit_diff,
+    diff_of_edits,
     metadata_diff,
-    spec_check,
+    spec_field_check,
     with_lower_requests,
 )
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
-from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import save_step
-from kschedx.advice.remedies.new_nodes.manual import with_first_node_group, with_profile
+from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import save_objects_step
+from kschedx.advice.remedies.new_nodes.manual import with_fargate_profile, with_first_node_group
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import capitalized, format_count, join_few_names
 from kschedx.diagnosis.explain.diagnoses.scheduler.decision import (
-    decision,
-    event_rows,
+    scheduler_event_rows,
+    scheduler_need,
     scheduler_pod,
 )
 from kschedx.diagnosis.explain.diagnoses.scheduler.fits import (
@@ -49,8 +49,8 @@ from kschedx.diagnosis.explain.diagnoses.scheduler.fits import (
     SchedulerSilent,
     last_attempt_failed,
     lost_api_server,
-    misses_pods,
-    waited_too_long,
+    may_lack_blocking_pods,
+    overdue_wait_seconds,
 )
 from kschedx.diagnosis.explain.diagnoses.scheduler.held_back import (
     GangIncomplete,
@@ -61,7 +61,7 @@ from kschedx.diagnosis.explain.diagnoses.scheduler.other_schedulers import (
     FargateRefuses,
     OtherScheduler,
     UnknownScheduler,
-    named_by,
+    label_or_annotation,
 )
 from kschedx.diagnosis.explain.diagnoses.scheduler.undecided import (
     KindsNotRead,
@@ -73,22 +73,27 @@ from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.reported.recorded import quoted_reason
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.event import Event
-from kschedx.model.api.pod import MIRROR, Pod
+from kschedx.model.api.pod import MIRROR_POD_ANNOTATION, Pod
 from kschedx.model.api.quantity import scheduler_amount
 from kschedx.model.cluster.events import events_of
 from kschedx.model.cluster.kube_gangs import gang_of
 from kschedx.model.cluster.node_kinds import is_serverless
 from kschedx.model.cluster.printed_commands import delete_command, kubectl, log_command
 from kschedx.model.ecosystem.event_phrases import Meaning
-from kschedx.model.ecosystem.node_kinds import FARGATE_MOST, MANAGED_LABELS, RESTRICTIONS, SCHEDULER
+from kschedx.model.ecosystem.node_kinds import (
+    FARGATE_MAX_REQUESTS,
+    FARGATE_RESTRICTIONS,
+    FARGATE_SCHEDULER,
+    MANAGED_LABELS,
+)
 from kschedx.model.ecosystem.schedulers import DEFAULT_NAME, POD_GROUP_KEYS
 
 # The steps that several diagnoses share.
 
-NO_LEADER: Final = Row(Label.HARM, "no pod is scheduled until a scheduler leads again")
+NO_LEADER_WARNING: Final = Row(Label.HARM, "no pod is scheduled until a scheduler leads again")
 
 
-def log_steps(evidence: Evidence) -> Iterator[ManualStep]:
+def scheduler_log_steps(evidence: Evidence) -> Iterator[ManualStep]:
     """Yield the step to read the scheduler's log, if the snapshot has the scheduler's pod."""
     if (scheduler := scheduler_pod(evidence)) is not None:
         yield reading_step(
@@ -98,15 +103,17 @@ def log_steps(evidence: Evidence) -> Iterator[ManualStep]:
         )
 
 
-def restart_step(evidence: Evidence, missed_objects: str) -> ManualStep:
+def restart_scheduler_step(evidence: Evidence, missed_objects: str) -> ManualStep:
     """Return the advice to restart the scheduler, so that it fills its cache anew.
 
     `missed_objects` names what the scheduler may have missed a change of, such as "nodes".
     """
     scheduler = scheduler_pod(evidence)
-    is_static_pod = scheduler is not None and MIRROR in scheduler.metadata.annotations
+    is_static_pod = (
+        scheduler is not None and MIRROR_POD_ANNOTATION in scheduler.metadata.annotations
+    )
     is_default_scheduler = evidence.pod.spec.scheduler_name in ("", DEFAULT_NAME)
-    notes = [NO_LEADER]
+    notes = [NO_LEADER_WARNING]
     if is_static_pod:
         note = "stop its container on the node, as deleting a static pod restarts nothing"
         notes.append(Row(Label.NOTE, note))
@@ -128,7 +135,7 @@ def restart_step(evidence: Evidence, missed_objects: str) -> ManualStep:
         step = replace(step, command=delete_command(pod_keys), deleted_pods=pod_keys)
     if is_default_scheduler:
         return step.with_check(checks.scheduler_lease())
-    check = checks.get("leases", checks.EVERYWHERE, look_for="the holder of its Lease")
+    check = checks.get("leases", checks.ALL_NAMESPACES_FLAG, look_for="the holder of its Lease")
     return step.with_check(check)
 
 
@@ -145,15 +152,17 @@ def scheduler_disagrees_steps(
         yield _check_scheduler_step(evidence)
         if lost_api_server(evidence.pod):
             action = "Restart the scheduler, if the API server is healthy and the pod stays Pending"
-            yield ManualStep(action, (NO_LEADER,), result="it connects again").with_check(
+            yield ManualStep(action, (NO_LEADER_WARNING,), result="it connects again").with_check(
                 checks.get("--raw=/readyz", look_for="ok, from the API server")
             )
         return
-    if misses_pods(evidence):  # the scheduler's reasons are about pods that kschedx has not read
-        yield save_step(evidence.snapshot, "pods")
+    if may_lack_blocking_pods(
+        evidence
+    ):  # the scheduler's reasons are about pods that kschedx has not read
+        yield save_objects_step(evidence.snapshot, "pods")
         return
     # If the scheduler has not tried again yet, its next attempt may well succeed.
-    has_retried = waited_too_long(evidence)
+    has_retried = overdue_wait_seconds(evidence)
     if has_retried:
         yield recreate_step(evidence, result=_TRIED_ANEW)
     yield ManualStep(
@@ -172,14 +181,14 @@ def scheduler_disagrees_steps(
         )
     )
     if has_retried:
-        yield restart_step(evidence, "nodes and pods")
+        yield restart_scheduler_step(evidence, "nodes and pods")
 
 
 def scheduler_outdated_steps(
     diagnosis: SchedulerOutdated, evidence: Evidence
 ) -> Iterator[ManualStep]:
     """Yield the advice for a scheduler whose cache has probably missed a change of a node."""
-    yield restart_step(evidence, "nodes")
+    yield restart_scheduler_step(evidence, "nodes")
 
 
 def scheduler_silent_steps(diagnosis: SchedulerSilent, evidence: Evidence) -> Iterator[ManualStep]:
@@ -189,7 +198,7 @@ def scheduler_silent_steps(diagnosis: SchedulerSilent, evidence: Evidence) -> It
     """
     if diagnosis.is_overlooked(evidence):
         yield recreate_step(evidence, result=_TRIED_ANEW)
-        yield restart_step(evidence, "pods")
+        yield restart_scheduler_step(evidence, "pods")
     elif diagnosis.handles_newer_pods:
         if not evidence.snapshot.read(Event, evidence.pod.namespace):
             yield events_step(evidence)
@@ -198,7 +207,7 @@ def scheduler_silent_steps(diagnosis: SchedulerSilent, evidence: Evidence) -> It
 
 def _check_scheduler_step(evidence: Evidence) -> ManualStep:
     """Return the advice to check that the pod's scheduler runs, or to read its log."""
-    return check_step(evidence.actor(decision(evidence)))
+    return check_component_step(evidence.actor(scheduler_need(evidence)))
 
 
 # The fixes for a pod about which the replay cannot decide.
@@ -223,7 +232,7 @@ def kinds_not_read_steps(diagnosis: KindsNotRead, evidence: Evidence) -> Iterato
 
 def scheduler_error_steps(diagnosis: SchedulerError, evidence: Evidence) -> Iterator[ManualStep]:
     """Yield where to look if the scheduler fails with an error, usually for an invalid field."""
-    check = spec_check(evidence, "affinity", "the key or the value that the error quotes")
+    check = spec_field_check(evidence, "affinity", "the key or the value that the error quotes")
     step = no_fix_step("Look for the invalid value, first in the pod's affinity", check)
     yield replace(step, remedy=RemedyKind.CORRECT_VALUE)
 
@@ -232,9 +241,9 @@ def rule_not_replayed_steps(diagnosis: RuleNotReplayed, evidence: Evidence) -> I
     """Yield where to look if a rule that kschedx does not model, such as an extender, may apply."""
     if not evidence.pod.metadata.uid:
         return  # the pod was never created, so there are no events or log lines about it
-    if evidence.has_no_events or quoted_reason(evidence.pod) or any(event_rows(evidence)):
+    if evidence.has_no_events or quoted_reason(evidence.pod) or any(scheduler_event_rows(evidence)):
         # The answer already has what the pod and its events say, so only the log can add more.
-        yield from log_steps(evidence)
+        yield from scheduler_log_steps(evidence)
     else:
         yield events_step(evidence)
 
@@ -245,7 +254,9 @@ def rule_not_replayed_steps(diagnosis: RuleNotReplayed, evidence: Evidence) -> I
 
 def gated_steps(diagnosis: Gated, evidence: Evidence) -> Iterator[ManualStep]:
     """Yield what to change or to read, so that the controller of the pod's gate removes it."""
-    gate = diagnosis.known  # None unless the gate is that of a known product, such as Kueue
+    gate = (
+        diagnosis.first_known_gate
+    )  # None unless the gate is that of a known product, such as Kueue
     pod = evidence.pod
     if not pod.metadata.uid:
         return  # the pod was never created
@@ -326,8 +337,8 @@ def gang_not_checked_steps(diagnosis: GangNotChecked, evidence: Evidence) -> Ite
 def _fargate_check(diagnosis: FargateRefuses, evidence: Evidence) -> Check:
     """Return the read-only command that shows more about Fargate's first objection."""
     code = diagnosis.restrictions[0]
-    if field := RESTRICTIONS[code].field:
-        return spec_check(evidence, field, "the values to change")
+    if field := FARGATE_RESTRICTIONS[code].field:
+        return spec_field_check(evidence, field, "the values to change")
     if code in ("ebs", "storage", "unbound-claim"):
         return checks.storage_drivers("efs.csi.aws.com")  # Fargate mounts only EFS volumes
     return checks.manifest("pod", evidence.pod.key, "its profile label and its spec")
@@ -337,14 +348,14 @@ def fargate_refuses_steps(diagnosis: FargateRefuses, evidence: Evidence) -> Iter
     """Yield the advice to run the pod on EC2 and, if possible, how it can stay on EKS Fargate."""
     yield _ec2_step(evidence)
     # Some restrictions, such as that Fargate has no GPUs, have no remedy.
-    if all(RESTRICTIONS[code].remedy for code in diagnosis.restrictions):
+    if all(FARGATE_RESTRICTIONS[code].remedy for code in diagnosis.restrictions):
         yield _stay_on_fargate_step(diagnosis, evidence)
 
 
 def _stay_on_fargate_step(diagnosis: FargateRefuses, evidence: Evidence) -> ManualStep:
     """Return one step with the remedies for all restrictions of Fargate that the pod violates."""
     codes = diagnosis.restrictions
-    restrictions = [RESTRICTIONS[code] for code in codes]
+    restrictions = [FARGATE_RESTRICTIONS[code] for code in codes]
     action, *further_remedies = dict.fromkeys(restriction.remedy for restriction in restrictions)
     in_template = any(restriction.in_template for restriction in restrictions)
     notes = tuple(Row(Label.NOTE, f"also {remedy}") for remedy in further_remedies)
@@ -356,10 +367,10 @@ def _stay_on_fargate_step(diagnosis: FargateRefuses, evidence: Evidence) -> Manu
         return with_lower_requests(step, max_amounts, evidence)
 
     if edits := list(_host_network_removals(evidence.pod, codes)):
-        step = replace(step, diff=edit_diff(evidence, *edits))
+        step = replace(step, diff=diff_of_edits(evidence, *edits))
     elif codes == ("profile",):
         step = replace(recreate_step(evidence, result=result), action=step.action)
-        step = with_profile(step, evidence.pod.namespace, evidence.cluster)
+        step = with_fargate_profile(step, evidence.pod.namespace, evidence.cluster)
     else:
         step = step.with_check(_fargate_check(diagnosis, evidence))
     # The remedies for the other restrictions give up a feature that the pod's spec asks for.
@@ -381,7 +392,9 @@ def _host_network_removals(pod: Pod, restrictions: Sequence[str]) -> Iterator[Po
 
 def _exceeded_fargate_limits(evidence: Evidence) -> dict[str, int]:
     """Return Fargate's maximum for each resource of which the pod requests more than that."""
-    limits = {name: scheduler_amount(name, quantity) for name, quantity in FARGATE_MOST.items()}
+    limits = {
+        name: scheduler_amount(name, quantity) for name, quantity in FARGATE_MAX_REQUESTS.items()
+    }
     requests = evidence.attempt.pod.spec_requests
     return {name: limit for name, limit in limits.items() if requests.get(name, 0) > limit}
 
@@ -393,9 +406,9 @@ def _ec2_step(evidence: Evidence) -> ManualStep:
     action += f", with labels that no Fargate profile matches in namespace {evidence.pod.namespace}"
     notes = []
     # Normally a webhook of EKS sets the schedulerName. Otherwise the manifest may name it.
-    if SCHEDULER not in (rule.value for rule in evidence.template_differences.added):
-        notes.append(Row(Label.NOTE, f"its manifest must not name {SCHEDULER}"))
-    result = f"kube-scheduler tries the pod{' once it is recreated' if evidence.exists else ''}"
+    if FARGATE_SCHEDULER not in (rule.value for rule in evidence.template_differences.added):
+        notes.append(Row(Label.NOTE, f"its manifest must not name {FARGATE_SCHEDULER}"))
+    result = f"kube-scheduler tries the pod{' once it is recreated' if evidence.pod_exists else ''}"
     check = checks.pod_labels(evidence.pod.namespace, "the label that names the Fargate profile")
     step = ManualStep(action, tuple(notes), result=result, remedy=RemedyKind.NEW_POOL)
     step = step.with_check(check)
@@ -419,7 +432,7 @@ def other_scheduler_steps(diagnosis: OtherScheduler, evidence: Evidence) -> Iter
         )
         return
 
-    if older_in_queue := diagnosis.ahead(evidence):
+    if older_in_queue := diagnosis.ahead_in_queue(evidence):
         yield ManualStep(
             f"Find out whether {older_in_queue[0]} can ever start",
             (Row(Label.ASK, "its owner to shrink or remove it, if it cannot"),),
@@ -428,19 +441,19 @@ def other_scheduler_steps(diagnosis: OtherScheduler, evidence: Evidence) -> Iter
         ).with_check(
             checks.get(
                 "pods",
-                checks.EVERYWHERE,
+                checks.ALL_NAMESPACES_FLAG,
                 "--field-selector=status.phase=Pending",
                 look_for="its pods, and their age",
             )
         )
-    if group := named_by(pod, *POD_GROUP_KEYS):
+    if group := label_or_annotation(pod, *POD_GROUP_KEYS):
         command = kubectl("describe", "podgroup", group, "-n", pod.namespace)
         yield reading_step(
             "Read the status of its PodGroup", command, look_for="conditions and events"
         )
 
     can_quote_event = any(event.is_verbatim for event in events)
-    read_log_steps = list(log_steps(evidence))
+    read_log_steps = list(scheduler_log_steps(evidence))
     if not can_quote_event and not evidence.has_no_events:
         yield events_step(evidence, "Read the pod's events, where its scheduler may say more")
     elif not read_log_steps:  # the scheduler's pod is unknown, so the user has to find it first
@@ -468,7 +481,7 @@ class UnknownSchedulerProposer(Proposer):
         name = self.diagnosis.scheduler_name
         intended = self.diagnosis.similar
         if not intended:
-            if read_log_steps := list(log_steps(evidence)):
+            if read_log_steps := list(scheduler_log_steps(evidence)):
                 yield from read_log_steps
             else:
                 yield find_pods_step(f"Check that the scheduler {name} is installed and runs")

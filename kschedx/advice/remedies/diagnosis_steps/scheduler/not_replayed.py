@@ -11,9 +11,15 @@ from collections.abc import Iterator
 from kschedx.advice.edits.manual import ManualStep, reading_step
 from kschedx.advice.kubectl import checks
 from kschedx.advice.remedies.diagnosis_steps.common_steps import events_step
-from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import save_step, usual_steps
-from kschedx.advice.remedies.diagnosis_steps.storage.provisioners import provisioner_step
-from kschedx.advice.remedies.diagnosis_steps.storage.unbound import create_volume, release_volume
+from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import (
+    save_objects_step,
+    usual_steps,
+)
+from kschedx.advice.remedies.diagnosis_steps.storage.provisioners import check_provisioner_step
+from kschedx.advice.remedies.diagnosis_steps.storage.unbound import (
+    create_volume_step,
+    reuse_released_volume_step,
+)
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.diagnosis.explain.diagnoses.scheduler.not_replayed import (
@@ -24,11 +30,11 @@ from kschedx.diagnosis.explain.diagnoses.scheduler.not_replayed import (
 )
 from kschedx.diagnosis.explain.diagnoses.scheduler.recorded_reasons import needed_resources
 from kschedx.diagnosis.explain.diagnoses.scheduler.shown_states import ShownState, StateKind
-from kschedx.diagnosis.explain.diagnoses.storage.claims import GETS_VOLUME
+from kschedx.diagnosis.explain.diagnoses.storage.claims import CLAIM_GETS_VOLUME
 from kschedx.diagnosis.explain.diagnoses.storage.shown_claims import (
-    free_volumes,
     known_differences,
-    volume_place,
+    possibly_matching_volumes,
+    unmet_volume_affinity,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
@@ -36,9 +42,9 @@ from kschedx.model.cluster.claims import volume_class
 from kschedx.model.cluster.events import events_of
 from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.model.ecosystem.scheduler_advice import (
-    AGAINST_ANTI_AFFINITY,
+    ANTI_AFFINITY_ADVICE,
     INSTALL_NETWORK,
-    against_taint,
+    advice_for_taint,
 )
 from kschedx.model.snapshot import unknown_fields as unknown
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -49,7 +55,7 @@ def _untested_steps(diagnosis: NotReplayed, evidence: Evidence) -> list[ManualSt
     state = shown_state(evidence)
     steps_for_message = list(usual_steps(evidence))
     if state is not None:
-        steps = list(shown_steps(state, evidence))
+        steps = list(steps_for_shown_state(state, evidence))
         if not state.reason:  # the answer still opens with the scheduler's message
             steps += steps_for_message[:1]
         return steps
@@ -68,7 +74,9 @@ def nodes_not_read_steps(diagnosis: NodesNotRead, evidence: Evidence) -> Iterato
     steps = _untested_steps(diagnosis, evidence)
     if not diagnosis.forbidden:
         yield from steps
-        yield save_step(evidence.snapshot, needed_resources(evidence.pod, evidence.snapshot))
+        yield save_objects_step(
+            evidence.snapshot, needed_resources(evidence.pod, evidence.snapshot)
+        )
         return
 
     # The user may not list nodes, so offer only commands that stay within a namespace. A note of
@@ -85,13 +93,13 @@ def fields_not_read_steps(diagnosis: FieldsNotRead, evidence: Evidence) -> Itera
     yield from _untested_steps(diagnosis, evidence)
     if evidence.gap is not None:
         resources = evidence.gap.resources or needed_resources(evidence.pod, evidence.snapshot)
-        yield save_step(evidence.snapshot, resources)
+        yield save_objects_step(evidence.snapshot, resources)
 
 
 # The steps for the states that an input shows without a replay.
 
 
-def shown_steps(state: ShownState, evidence: Evidence) -> Iterator[ManualStep]:
+def steps_for_shown_state(state: ShownState, evidence: Evidence) -> Iterator[ManualStep]:
     """Yield what a person can do about a state of the pod, of a node or of a claim."""
     node = state.node
     match state.kind:
@@ -129,15 +137,13 @@ def shown_steps(state: ShownState, evidence: Evidence) -> Iterator[ManualStep]:
             ).with_check(check)
         case StateKind.NODE_TAINTED:
             yield ManualStep(
-                against_taint(state.name, node),
+                advice_for_taint(state.name, node),
                 result=f"the pod may use {node}",
                 changes=False,
                 remedy=RemedyKind.OPEN_NODE,
             ).with_check(checks.node_pods(node, "the workloads that it is kept for"))
         case StateKind.REPLICA_ON_EVERY_NODE:
-            step = replace(
-                reading_step(AGAINST_ANTI_AFFINITY), result="the pod may then get a node"
-            )
+            step = replace(reading_step(ANTI_AFFINITY_ADVICE), result="the pod may then get a node")
             yield step.with_check(checks.get("nodes", look_for="a node that has joined since"))
         case StateKind.NODES_IN_VAIN:  # an autoscaler adds nodes, but the pod stays Pending
             step = reading_step("Find out why the new nodes do not take the pod, or go away again")
@@ -168,7 +174,7 @@ def _claim_steps(
     volumes = snapshot.all(PersistentVolume).values()
     match state.kind:
         case StateKind.WAITS_FOR_PROVISIONER:
-            yield provisioner_step(
+            yield check_provisioner_step(
                 f"Check that the provisioner {name} is installed and runs, and read its log"
             )
         case StateKind.NO_CLASS:
@@ -199,14 +205,14 @@ def _class_step(action: str, snapshot: Snapshot) -> ManualStep:
     has_classes = snapshot.all(StorageClass) or snapshot.read(StorageClass)
     command = "" if has_classes else kubectl("get", "sc")
     step = reading_step(action, command, look_for="the classes that exist, and the default")
-    return replace(step, result=GETS_VOLUME)
+    return replace(step, result=CLAIM_GETS_VOLUME)
 
 
 def _volume_steps(claim: PersistentVolumeClaim, evidence: Evidence) -> Iterator[ManualStep]:
     """Yield the steps that give the claim an existing volume, or one that is made by hand."""
     # A volume may seem to match, and yet differ in its node affinity or in a field not shown.
-    matching = free_volumes(claim, evidence.snapshot)
-    if len(matching) == 1 and (place := volume_place(matching[0], evidence)):
+    matching = possibly_matching_volumes(claim, evidence.snapshot)
+    if len(matching) == 1 and (place := unmet_volume_affinity(matching[0], evidence)):
         yield reading_step(
             f"Recreate volume {matching[0].name} with the label of a real node, "
             f"if no node that the pod may use has {place}",
@@ -224,7 +230,10 @@ def _volume_steps(claim: PersistentVolumeClaim, evidence: Evidence) -> Iterator[
         has_one_difference = len(known_differences(claim, volume, evidence.snapshot)) == 1
         if has_one_difference and volume.status.phase == "Released":
             yield replace(
-                release_volume(volume), command="", changes=False, remedy=RemedyKind.CORRECT_VALUE
+                reuse_released_volume_step(volume),
+                command="",
+                changes=False,
+                remedy=RemedyKind.CORRECT_VALUE,
             )
             break
-    yield replace(create_volume(claim), changes=False, remedy=RemedyKind.CREATE_MISSING)
+    yield replace(create_volume_step(claim), changes=False, remedy=RemedyKind.CREATE_MISSING)

@@ -2,8 +2,8 @@
 
 If the input lacks the nodes or some fields, kschedx only has a message such as "0/3 nodes are
 available: 3 Insufficient cpu". `usual_steps` gives what usually helps for each reason in it, from
-the table `USUAL`. `save_step` tells the user how to save the missing objects, to get a tested
-answer.
+the table `USUAL_ADVICE`. `save_objects_step` tells the user how to save the missing objects, to get
+a tested answer.
 """
 
 import re
@@ -15,7 +15,7 @@ from kschedx.advice.kubectl import checks
 from kschedx.advice.remedies.diagnosis_steps.own_spec import toleration_diff, with_lower_requests
 from kschedx.base.record import replace
 from kschedx.diagnosis.explain.diagnoses.scheduler.recorded_reasons import (
-    beyond_every_node,
+    resources_exceeding_every_node,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.reported.recorded import RecordedMessage
@@ -24,12 +24,12 @@ from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.model.ecosystem.scheduler_advice import (
     CORDON_REASON,
     EXCLUDED,
-    NOT_MEANT,
-    OWN_NODES,
+    MEANT_FOR_POD,
+    NOT_MEANT_FOR_POD,
     SELECTOR_REASON,
     TOO_LARGE,
     TOO_LARGE_IF_PINNED,
-    USUAL,
+    USUAL_ADVICE,
 )
 from kschedx.model.snapshot import unknown_fields as unknown
 from kschedx.model.snapshot.kinds import ALL, find_kind
@@ -42,25 +42,25 @@ _MAX_STEPS: Final = 2
 
 def usual_steps(evidence: Evidence) -> Iterator[ManualStep]:
     """Yield what usually helps on the nodes that the pod is meant for, the likeliest first."""
-    recorded = evidence.recorded
+    recorded = evidence.recorded_message
     if recorded is None:
         return
     spec = evidence.pod.spec
     selector_matches_a_node = spec.node_selector and evidence.target_pools.access.selected
     # The rank OWN_NODES marks a reason, such as too little cpu, on nodes that the pod is meant for.
     has_own_pool = (spec.node_selector or spec.required_nodes) and any(
-        recorded.rank(reason) == OWN_NODES for reason in recorded.reasons
+        recorded.rank(reason) == MEANT_FOR_POD for reason in recorded.reasons
     )
 
     step_by_action: dict[str, ManualStep] = {}
-    for reason in recorded.by_weight:
+    for reason in recorded.ranked_reasons:
         rank = recorded.rank(reason)
         is_about_selector = re.search(SELECTOR_REASON, reason.text)
         is_about_taint = rank == EXCLUDED and not is_about_selector
         # The scheduler checks taints before the selector, so it reports the nodes of other pools as
         # tainted, although the pod does not want them.
         is_about_unwanted_nodes = (
-            rank == NOT_MEANT
+            rank == NOT_MEANT_FOR_POD
             or (is_about_taint and has_own_pool)
             or (is_about_selector and selector_matches_a_node)
         )
@@ -95,7 +95,7 @@ def _step_for_reason(
     reason: str, recorded: RecordedMessage, evidence: Evidence
 ) -> ManualStep | None:
     """Return the usual advice for one reason in the message; None if the reason is unknown."""
-    for usual in USUAL:
+    for usual in USUAL_ADVICE:
         if match := re.search(usual.pattern, reason):
             break
     else:
@@ -104,7 +104,7 @@ def _step_for_reason(
     action = match.expand((recorded.is_pinned and usual.if_pinned) or usual.action)
     resource = reason.removeprefix("Insufficient ")
     is_extended_resource = "/" in resource  # such as nvidia.com/gpu, which has advice of its own
-    if not is_extended_resource and resource in beyond_every_node(recorded, evidence):
+    if not is_extended_resource and resource in resources_exceeding_every_node(recorded, evidence):
         action = (TOO_LARGE_IF_PINNED if recorded.is_pinned else TOO_LARGE).format(resource)
 
     command = _check_command(usual.shows.split(), evidence)
@@ -131,12 +131,12 @@ def _check_command(arguments: list[str], evidence: Evidence) -> str:
         return ""
     # If the input does not name the pod, its namespace "default" is only a guess.
     is_namespace_guessed = pod.key == f"default/{unknown.UNNAMED}"
-    if kind.namespaced and not is_namespace_guessed and checks.EVERYWHERE not in arguments:
+    if kind.namespaced and not is_namespace_guessed and checks.ALL_NAMESPACES_FLAG not in arguments:
         return kubectl(*arguments, "-n", pod.namespace)
     return kubectl(*arguments)
 
 
-def save_step(snapshot: Snapshot, resources: str = "nodes,pods") -> ManualStep:
+def save_objects_step(snapshot: Snapshot, resources: str = "nodes,pods") -> ManualStep:
     """Return the advice to save these resources with `kubectl get`, and to add them to the input.
 
     The command also lists each built-in kind of which the input has an incomplete object.

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from kschedx.advice.edits.manual import ManualStep, reading_step
 from kschedx.advice.kubectl import checks
 from kschedx.advice.kubectl.checks import Check
-from kschedx.advice.kubectl.diffs import new_object
+from kschedx.advice.kubectl.diffs import new_object_diff
 from kschedx.advice.remedies.diagnosis_steps.common_steps import advise_waiting, find_pods_step
 from kschedx.advice.remedies.diagnosis_steps.proposals import lead_steps
 from kschedx.advice.remedy_kinds import RemedyKind
@@ -29,7 +29,7 @@ def gang_waits_steps(diagnosis: GangWaits, evidence: Evidence) -> Iterator[Manua
         yield reading_step("Ask about the whole gang", kschedx("why", f"pg/{diagnosis.group}"))
     elif diagnosis.group:
         action = f"Create PodGroup {diagnosis.group}, or correct its name in the pod"
-        diff = new_object("PodGroup", diagnosis.group, {"minMember": "NUMBER_OF_PODS"})
+        diff = new_object_diff("PodGroup", diagnosis.group, {"minMember": "NUMBER_OF_PODS"})
         yield ManualStep(
             action, result="Volcano tries the pod", remedy=RemedyKind.CREATE_MISSING, diff=diff
         ).with_check(
@@ -72,7 +72,7 @@ def gang_step(group: GroupExplanation) -> ManualStep | None:
                 "why it evicts nothing",
             )
         )
-    if group.stalled:
+    if group.stalled_rows:
         # Volcano should have acted minutes ago. Its scheduler admits a group and places the pods,
         # and in between its controller has to create them.
         is_admitted = group.state is GroupState.ADMITTED and not group.is_held
@@ -83,9 +83,14 @@ def gang_step(group: GroupExplanation) -> ManualStep | None:
             command,
             look_for="lines that name the job",
         )
-    # `leaving` has the terminating pods in the group's way, and `overdue` those that are late.
+    # `terminating_pods` has the terminating pods in the group's way, and `overdue` those that are
+    # late.
     if not group.overdue:
-        return advise_waiting("Wait until those pods have terminated") if group.leaving else None
+        return (
+            advise_waiting("Wait until those pods have terminated")
+            if group.terminating_pods
+            else None
+        )
     namespace, _, name = group.overdue[0].partition("/")
     return reading_step(
         f"Find out why {group.name_pods(group.overdue[:1])} does not end",

@@ -12,12 +12,12 @@ from kschedx.advice.edits.claims import ProvideClaim
 from kschedx.advice.edits.edit import Edit
 from kschedx.advice.edits.manual import ManualStep, reading_step
 from kschedx.advice.kubectl import checks
-from kschedx.advice.remedies.diagnosis_steps.common_steps import with_command
+from kschedx.advice.remedies.diagnosis_steps.common_steps import with_command_of_edit
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.words import format_count, inflect
 from kschedx.diagnosis.explain.diagnoses.storage.claims import (
-    GETS_VOLUME,
+    CLAIM_GETS_VOLUME,
     ClaimDiagnosis,
     is_from_template,
 )
@@ -43,29 +43,33 @@ class ClaimProposer(Proposer):
     useless: ClassVar[tuple[type[Edit], ...]] = (AddNode,)
 
     @property
-    def describe(self) -> str:
+    def describe_claim_command(self) -> str:
         """The command that shows the claim with its events."""
         namespace = self.diagnosis.claim.partition("/")[0]
         return kubectl("describe", "pvc", self.diagnosis.name, "-n", namespace)
 
     def claim_events_step(self, action: str) -> ManualStep:
         """Return advice that changes nothing, with the command that shows the claim's events."""
-        return reading_step(action, self.describe, look_for="a Warning among its events")
+        return reading_step(
+            action, self.describe_claim_command, look_for="a Warning among its events"
+        )
 
 
-def class_step(action: str, claim: str, storage_class: str, evidence: Evidence) -> ManualStep:
+def change_class_step(
+    action: str, claim: str, storage_class: str, evidence: Evidence
+) -> ManualStep:
     """Return the advice to give an unbound claim another class, with the command that does so."""
     edit = ProvideClaim.of(claim, storage_class, evidence.cluster)
     # A claim's class is immutable, so a claim that already has one must be recreated.
-    notes = (NO_DATA_YET,) if edit.former else ()
-    step = ManualStep(action, notes, result=GETS_VOLUME, remedy=RemedyKind.CREATE_MISSING)
-    if evidence.exists:
-        return with_command(step, edit, evidence)
+    notes = (NO_DATA_YET,) if edit.former_class else ()
+    step = ManualStep(action, notes, result=CLAIM_GETS_VOLUME, remedy=RemedyKind.CREATE_MISSING)
+    if evidence.pod_exists:
+        return with_command_of_edit(step, edit, evidence)
     # The pod is not in the cluster yet, so there is nothing for a command to change.
     return step.with_check(checks.manifest("storageclass", storage_class, "its parameters"))
 
 
-def start_empty(claim: str, evidence: Evidence, *notes: Row) -> ManualStep:
+def empty_claim_step(claim: str, evidence: Evidence, *notes: Row) -> ManualStep:
     """Return the advice to delete a claim, and to start again with an empty volume.
 
     That loses the data, so the step has no command that a user could paste.

@@ -23,13 +23,13 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.similar import nearest_first
 from kschedx.diagnosis.explain.diagnoses.storage.claims import (
-    GETS_VOLUME,
+    CLAIM_GETS_VOLUME,
 )
 from kschedx.diagnosis.explain.diagnoses.storage.provisioners import (
     ProvisionerAbsent,
     ProvisioningFailed,
     VolumeNotCreated,
-    is_installed,
+    is_driver_installed,
     provisioning_failure,
     zone_without_node,
     zones_with_nodes,
@@ -58,7 +58,7 @@ from kschedx.model.ecosystem.storage_drivers import BUILT_IN_SUCCESSORS
 from kschedx.model.snapshot.custom_resources import value_at
 
 
-def install_driver(driver: str, evidence: Evidence, confirm: str = "") -> ManualStep:
+def install_driver_step(driver: str, evidence: Evidence, confirm: str = "") -> ManualStep:
     """Return advice for a CSI driver that no node has registered, usually to install it.
 
     `confirm` is the command that shows the claim's events. Without it, the step lists the drivers.
@@ -68,7 +68,7 @@ def install_driver(driver: str, evidence: Evidence, confirm: str = "") -> Manual
         f"Install the driver {driver}, if the cluster lacks it",
         confirm=confirm,
         look_for="an event that says what the claim waits for",
-        result=GETS_VOLUME,
+        result=CLAIM_GETS_VOLUME,
     )
     if not confirm:
         step = step.with_check(checks.storage_drivers("that driver"))
@@ -82,8 +82,8 @@ def install_driver(driver: str, evidence: Evidence, confirm: str = "") -> Manual
         )
         note = Row(Label.NOTE, f"this cluster has that driver instead of {driver}")
         return replace(step, action=action, notes=(note,), remedy=RemedyKind.CORRECT_VALUE)
-    if is_installed(driver, evidence):
-        return provisioner_step(f"Find out why the pods of the driver {driver} do not run")
+    if is_driver_installed(driver, evidence):
+        return check_provisioner_step(f"Find out why the pods of the driver {driver} do not run")
 
     # In a managed cluster of the driver's cloud, one command installs the driver as an add-on.
     cloud, add_on_command = DRIVER_ADD_ONS.get(driver, (None, ""))
@@ -95,7 +95,7 @@ def install_driver(driver: str, evidence: Evidence, confirm: str = "") -> Manual
     return replace(step, notes=(Row(Label.NOTE, hint),)) if hint else step
 
 
-def provisioner_step(action: str) -> ManualStep:
+def check_provisioner_step(action: str) -> ManualStep:
     """Return advice that changes nothing, with the command that lists the provisioner's pods."""
     look_for = "a pod of the provisioner that is missing or not Ready"
     return reading_step(action, kubectl("get", "pods", "--all-namespaces"), look_for=look_for)
@@ -141,16 +141,16 @@ class ProvisioningFailedProposer(ClaimProposer):
     diagnosis: ProvisioningFailed
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        claim = self.diagnosis.item(evidence)
+        claim = self.diagnosis.claim_object(evidence)
         failure = provisioning_failure(claim, evidence)
         meaning = failure.meaning if failure else None  # the kind of error, such as QUOTA
         general_advice = PROVISIONING_ADVICE[None]
         action = PROVISIONING_ADVICE.get(meaning, general_advice)
-        step = reading_step(action, self.describe, look_for="the whole error message")
-        if failure and failure.is_whole:
+        step = reading_step(action, self.describe_claim_command, look_for="the whole error message")
+        if failure and failure.is_fully_quoted:
             # The answer quotes the whole error, so describing the claim would show nothing new.
             check = _PROVISIONING_CHECKS.get(meaning)
-            step = step.with_check(check) if check else provisioner_step(action)
+            step = step.with_check(check) if check else check_provisioner_step(action)
         if action == general_advice:
             yield replace(step, notes=(NO_FIX,))
             return
@@ -160,7 +160,7 @@ class ProvisioningFailedProposer(ClaimProposer):
         if zone := zone_without_node(failure, evidence):
             diff = _zone_diff(storage_class_name(claim), zone, evidence)
         kind = _PROVISIONING_KINDS.get(meaning, RemedyKind.REPAIR_COMPONENT)
-        yield replace(step, notes=notes, result=GETS_VOLUME, diff=diff, remedy=kind)
+        yield replace(step, notes=notes, result=CLAIM_GETS_VOLUME, diff=diff, remedy=kind)
 
 
 def _zone_diff(class_name: str, empty_zone: str, evidence: Evidence) -> Diff:
@@ -190,7 +190,7 @@ class ProvisionerAbsentProposer(ClaimProposer):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if not self.diagnosis.meant_provisioner(evidence):
-            yield install_driver(self.diagnosis.driver, evidence, self.describe)
+            yield install_driver_step(self.diagnosis.driver, evidence, self.describe_claim_command)
 
 
 def _provisioner_corrections(
@@ -219,4 +219,4 @@ class VolumeNotCreatedProposer(ClaimProposer):
         )
         has_events = evidence.snapshot.read(Event, evidence.pod.namespace)
         # If kschedx has not read the claim's events, they may still explain the delay.
-        yield provisioner_step(action) if has_events else self.claim_events_step(action)
+        yield check_provisioner_step(action) if has_events else self.claim_events_step(action)

@@ -16,25 +16,25 @@ from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.kubectl import checks
 from kschedx.advice.kubectl.diffs import diff_of, field_diff
 from kschedx.advice.kubectl.recreation import copy_class_command
-from kschedx.advice.remedies.diagnosis_steps.common_steps import with_command
+from kschedx.advice.remedies.diagnosis_steps.common_steps import with_command_of_edit
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
 from kschedx.advice.remedies.diagnosis_steps.storage.claims import (
     ClaimProposer,
-    class_step,
+    change_class_step,
 )
-from kschedx.advice.remedies.diagnosis_steps.storage.provisioners import install_driver
+from kschedx.advice.remedies.diagnosis_steps.storage.provisioners import install_driver_step
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.base.similar import near_names
+from kschedx.base.similar import typos_and_variants
 from kschedx.base.words import capitalized, join_few_names, noun_and_names
-from kschedx.diagnosis.explain.diagnoses.nodes.labels import correction_of, unmet_labels
+from kschedx.diagnosis.explain.diagnoses.nodes.labels import find_label_correction, unmet_labels
 from kschedx.diagnosis.explain.diagnoses.nodes.near_labels import label_values
 from kschedx.diagnosis.explain.diagnoses.storage.claims import (
-    GETS_VOLUME,
+    CLAIM_GETS_VOLUME,
     claims_of,
     decisive_volume_problems,
+    describe_wanted_volume,
     is_from_template,
-    wanted_volume,
 )
 from kschedx.diagnosis.explain.diagnoses.storage.classes import (
     ClassDiagnosis,
@@ -44,12 +44,12 @@ from kschedx.diagnosis.explain.diagnoses.storage.classes import (
     NoMatchingVolume,
 )
 from kschedx.diagnosis.explain.diagnoses.storage.matching import (
+    first_volume_difference,
     labels_to_add,
-    mismatch,
     nearest_volumes,
 )
 from kschedx.diagnosis.explain.diagnoses.storage.provisioners import (
-    free_volume,
+    bindable_volume_name,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.rows.row import Label, Row
@@ -73,7 +73,7 @@ from kschedx.model.cluster.storage_classes import (
     can_be_provisioned,
     class_in_place_of,
     classes_by_use,
-    default_turned_off,
+    disabled_default_class,
     driver_of,
     is_static,
 )
@@ -95,9 +95,9 @@ class ClassProposer(ClaimProposer):
         return super().allows(edits) and are_usable
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
-        return label_existing_volume(self.diagnosis.item(evidence), evidence)
+        return volume_label_edits(self.diagnosis.claim_object(evidence), evidence)
 
-    def unreplayed_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
+    def steps_for_unused_claim(self, evidence: Evidence) -> Iterator[ManualStep]:
         """Yield the edits as manual steps, if the user asks about a claim that no pod uses.
 
         kschedx diagnoses such a claim with a made-up pod, and simulates no edits for that pod.
@@ -110,16 +110,16 @@ class ClassProposer(ClaimProposer):
             action = capitalized(edit.describe(Wording(cluster, pod.namespace, pod)))
             command = edit.step(pod, cluster).command
             yield ManualStep(
-                action, (), command, result=GETS_VOLUME, remedy=RemedyKind.CORRECT_VALUE
+                action, (), command, result=CLAIM_GETS_VOLUME, remedy=RemedyKind.CORRECT_VALUE
             )
 
-    def provide_storage(self, evidence: Evidence) -> Iterator[ManualStep]:
+    def install_driver_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         """Yield advice to install the CSI driver of an existing class, if no class is usable."""
-        if storage_class := self.diagnosis.without_driver(evidence.snapshot):
-            step = install_driver(driver_of(storage_class, evidence.snapshot), evidence)
+        if storage_class := self.diagnosis.class_without_driver(evidence.snapshot):
+            step = install_driver_step(driver_of(storage_class, evidence.snapshot), evidence)
             yield replace(step, result="the cluster can create volumes") if step.changes else step
 
-    def is_replayable(self, snapshot: Snapshot) -> bool:
+    def can_simulate_class_change(self, snapshot: Snapshot) -> bool:
         """Return whether kschedx can simulate giving the claim an existing StorageClass.
 
         That needs a class with WaitForFirstConsumer. With Immediate binding, the scheduler rejects
@@ -144,13 +144,13 @@ class NoDefaultClassProposer(ClassProposer):
         snapshot = evidence.snapshot
         if self.diagnosis.default_class:
             return  # there is a default by now, which is only not assigned to the claim yet
-        claim = self.diagnosis.item(evidence)
-        yield from use_existing_volume(claim, evidence)
+        claim = self.diagnosis.claim_object(evidence)
+        yield from steps_for_existing_volume(claim, evidence)
         if not can_be_provisioned(claim):
-            yield volume_for_selector(claim)
+            yield selector_volume_step(claim)
             return
 
-        driver_steps = list(self.provide_storage(evidence))
+        driver_steps = list(self.install_driver_steps(evidence))
         yield from driver_steps
         dynamic_classes = [c.name for c in classes_by_use(snapshot) if not is_static(c)]
         if names := self.diagnosis.usable_classes or dynamic_classes:
@@ -161,15 +161,15 @@ class NoDefaultClassProposer(ClassProposer):
                 ),
                 result="this claim gets that class, as do all others that name none",
                 remedy=RemedyKind.CREATE_MISSING,
-                follows=bool(driver_steps),  # it is needed as well as the driver
+                is_follow_up=bool(driver_steps),  # it is needed as well as the driver
             )
             return
         action = "Install a storage provisioner, and mark its StorageClass as the default"
         # If volumes exist without any provisioner, the cluster may make them by hand on purpose.
         is_guess = bool(snapshot.all(PersistentVolume))
-        install = ManualStep(action, result=GETS_VOLUME, is_guess=is_guess)
+        install = ManualStep(action, result=CLAIM_GETS_VOLUME, is_guess=is_guess)
         yield install.with_check(checks.storage_drivers())
-        yield create_volume(claim)
+        yield create_volume_step(claim)
 
 
 class ClassMissingProposer(ClassProposer):
@@ -179,29 +179,29 @@ class ClassMissingProposer(ClassProposer):
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
         yield from super().edits(evidence)
-        if not can_be_provisioned(self.diagnosis.item(evidence)):
+        if not can_be_provisioned(self.diagnosis.claim_object(evidence)):
             return
         if substitute := class_in_place_of(self.diagnosis.storage_class, evidence.snapshot):
             yield (ProvideClaim.of(self.diagnosis.claim, substitute, evidence.cluster),)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        claim = self.diagnosis.item(evidence)
+        claim = self.diagnosis.claim_object(evidence)
         missing_class = self.diagnosis.storage_class
-        yield from use_existing_volume(claim, evidence)
-        yield from self.unreplayed_steps(evidence)
+        yield from steps_for_existing_volume(claim, evidence)
+        yield from self.steps_for_unused_claim(evidence)
         if not can_be_provisioned(claim):
-            yield volume_for_selector(claim)
+            yield selector_volume_step(claim)
             return
         if substitute := class_in_place_of(missing_class, evidence.snapshot):
             action = f"Create StorageClass {missing_class} as a copy of {substitute}"
             command = copy_class_command(substitute, missing_class)
             yield ManualStep(
-                action, command=command, result=GETS_VOLUME, remedy=RemedyKind.CREATE_MISSING
+                action, command=command, result=CLAIM_GETS_VOLUME, remedy=RemedyKind.CREATE_MISSING
             )
             return
 
         # No existing class is usable.
-        driver_steps = list(self.provide_storage(evidence))
+        driver_steps = list(self.install_driver_steps(evidence))
         yield from driver_steps
         manifest = {
             "apiVersion": "storage.k8s.io/v1",
@@ -213,11 +213,11 @@ class ClassMissingProposer(ClassProposer):
         yield ManualStep(
             f"Create StorageClass {missing_class} with a provisioner that runs in the cluster",
             command=create_command(manifest),
-            result=GETS_VOLUME,
+            result=CLAIM_GETS_VOLUME,
             remedy=RemedyKind.CREATE_MISSING,
-            follows=bool(driver_steps),  # it is needed as well as the driver
+            is_follow_up=bool(driver_steps),  # it is needed as well as the driver
         ).with_check(checks.storage_drivers("PROVISIONER: the name of a driver"))
-        yield create_volume(claim)
+        yield create_volume_step(claim)
 
 
 class ClassTopologyProposer(Proposer):
@@ -238,7 +238,7 @@ class ClassTopologyProposer(Proposer):
                     continue
                 noun = topology_word(rule.key)
                 for wrong in rule.values:
-                    if similar := near_names(wrong, node_values):
+                    if similar := typos_and_variants(wrong, node_values):
                         yield (CorrectStorageClass(class_name, noun, wrong, similar[0]),)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
@@ -255,7 +255,7 @@ class ClassTopologyProposer(Proposer):
         title = f"StorageClass {self.diagnosis.storage_class}"
         yield ManualStep(
             f"Recreate {title} with allowedTopologies that include a usable node",
-            result=f"{GETS_VOLUME}, and existing volumes stay as they are",
+            result=f"{CLAIM_GETS_VOLUME}, and existing volumes stay as they are",
             remedy=RemedyKind.RELAX_RULE,
             diff=diff_of(title, {"allowedTopologies": []}, {"allowedTopologies": [term]}),
         )
@@ -268,37 +268,37 @@ class NoMatchingVolumeProposer(ClassProposer):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         diagnosis = self.diagnosis
-        claim = diagnosis.item(evidence)
+        claim = diagnosis.claim_object(evidence)
         snapshot = evidence.snapshot
         if diagnosis.binds_soon(evidence) or not snapshot.read(PersistentVolume):
             yield self.claim_events_step("Read the claim's events, if it stays unbound")
             return
-        yield from self.unreplayed_steps(evidence)
-        yield from use_existing_volume(claim, evidence)
+        yield from self.steps_for_unused_claim(evidence)
+        yield from steps_for_existing_volume(claim, evidence)
         if claim.spec.volume_name:
             yield self._named_volume_step(claim.spec.volume_name, snapshot)
             return
 
         # There are no traces if the scheduler rejects the pod before it looks at any node.
         nodes = nodes_lacking_only_a_volume(evidence) if evidence.attempt.traces else []
-        create_step = create_volume(claim, nodes)
+        create_step = create_volume_step(claim, nodes)
         if other_claims := self._other_claims(evidence):
             note = Row(Label.NOTE, f"do the same for its {noun_and_names('claim', other_claims)}")
             create_step = replace(create_step, notes=(note,))
         # `storageClassName: ""` turns the default class off, which is often a mistake. If it is in
         # a StatefulSet's volumeClaimTemplates, one new volume would serve only one replica.
-        is_mistake = bool(default_turned_off(claim, snapshot))
+        is_mistake = bool(disabled_default_class(claim, snapshot))
         if not (is_mistake and is_from_template(diagnosis.claim, evidence)):
             yield replace(create_step, is_guess=is_mistake)
 
         has_class = snapshot.get(StorageClass, diagnosis.storage_class) is not None
         suggests_class = can_be_provisioned(claim) and (
-            has_class or not self.is_replayable(snapshot)
+            has_class or not self.can_simulate_class_change(snapshot)
         )
         if suggests_class and diagnosis.usable_classes:
             name = diagnosis.usable_classes[0]
             action = f"Recreate the claim with StorageClass {name}, which has a provisioner"
-            yield class_step(action, diagnosis.claim, name, evidence)
+            yield change_class_step(action, diagnosis.claim, name, evidence)
 
     def _named_volume_step(self, volume: str, snapshot: Snapshot) -> ManualStep:
         """Return the advice for a claim that asks for one particular volume in spec.volumeName."""
@@ -307,10 +307,10 @@ class NoMatchingVolumeProposer(ClassProposer):
         return ManualStep(
             f"{verb} PersistentVolume {volume}, or recreate the claim without volumeName",
             (Row(Label.HARM, f"without volumeName, the pod lacks the data of {volume}"),),
-            confirm=self.describe,
+            confirm=self.describe_claim_command,
             look_for="why the binding fails",
             diff=field_diff(claim_title, "spec.volumeName", volume, None),
-            result=GETS_VOLUME,
+            result=CLAIM_GETS_VOLUME,
             remedy=RemedyKind.CREATE_MISSING,
         )
 
@@ -322,7 +322,7 @@ class NoMatchingVolumeProposer(ClassProposer):
             if key_of(claim) == self.diagnosis.claim or claim.spec.volume_name:
                 continue
             has_same_class = storage_class_name(claim) == self.diagnosis.storage_class
-            if has_same_class and not free_volume(claim, snapshot):
+            if has_same_class and not bindable_volume_name(claim, snapshot):
                 names.append(claim.name)
         return names
 
@@ -330,7 +330,9 @@ class NoMatchingVolumeProposer(ClassProposer):
 # The fixes that give a claim an existing volume, or a new one made by hand.
 
 
-def almost_matching(claim: PersistentVolumeClaim, evidence: Evidence) -> PersistentVolume | None:
+def find_almost_matching_volume(
+    claim: PersistentVolumeClaim, evidence: Evidence
+) -> PersistentVolume | None:
     """Return an unused volume that almost matches the claim; None if there is none.
 
     The volume must have exactly one problem: it lacks labels, has another StorageClass, or is
@@ -350,7 +352,7 @@ def almost_matching(claim: PersistentVolumeClaim, evidence: Evidence) -> Persist
         if not any(satisfies_volume_affinity(terms, node.labels) for node in usable_nodes):
             continue
         competitors = (c for c in unbound_claims if c.spec.volume_name in ("", volume.name))
-        if any(not mismatch(competitor, volume) for competitor in competitors):
+        if any(not first_volume_difference(competitor, volume) for competitor in competitors):
             continue
         is_of_other_class = volume_class(volume) != storage_class_name(claim)
         if labels_to_add(claim, volume) or volume.status.phase == "Released" or is_of_other_class:
@@ -358,13 +360,13 @@ def almost_matching(claim: PersistentVolumeClaim, evidence: Evidence) -> Persist
     return None
 
 
-def label_existing_volume(claim: PersistentVolumeClaim, evidence: Evidence) -> Iterator[Edits]:
+def volume_label_edits(claim: PersistentVolumeClaim, evidence: Evidence) -> Iterator[Edits]:
     """Yield the edit that makes an unused volume match, if only its labels do not.
 
     The edit usually labels the volume. It corrects the claim's selector instead if the typo seems
     to be there: several volumes spell the label as this volume does, and none as the claim does.
     """
-    volume = almost_matching(claim, evidence)
+    volume = find_almost_matching_volume(claim, evidence)
     if volume is None or not (labels := labels_to_add(claim, volume)):
         return
     edit = LabelVolume(key_of(claim), volume.name, labels)
@@ -372,7 +374,7 @@ def label_existing_volume(claim: PersistentVolumeClaim, evidence: Evidence) -> I
     selector = claim.spec.selector
     unmet, *further_unmet = unmet_labels(selector, volume.labels)
     volumes = evidence.snapshot.all(PersistentVolume).values()
-    typo = correction_of(unmet, [volume]) and correction_of(unmet, volumes)
+    typo = find_label_correction(unmet, [volume]) and find_label_correction(unmet, volumes)
     if typo and not further_unmet and selector and unmet.key in selector.match_labels:
         value = typo.value or unmet.values[0]  # the typo has no value if only the key is wrong
         with_label = [other for other in volumes if other.labels.get(typo.key) == value]
@@ -381,22 +383,24 @@ def label_existing_volume(claim: PersistentVolumeClaim, evidence: Evidence) -> I
     yield (edit,)
 
 
-def use_existing_volume(claim: PersistentVolumeClaim, evidence: Evidence) -> Iterator[ManualStep]:
+def steps_for_existing_volume(
+    claim: PersistentVolumeClaim, evidence: Evidence
+) -> Iterator[ManualStep]:
     """Yield advice on how to bind the claim to a volume that is Released or of another class."""
-    volume = almost_matching(claim, evidence)
+    volume = find_almost_matching_volume(claim, evidence)
     if volume is not None and volume.status.phase == "Released":
-        yield release_volume(volume)
+        yield reuse_released_volume_step(volume)
     elif volume is not None and (name := volume_class(volume)) != storage_class_name(claim):
         value = name or '""'
         action = f"Recreate the claim with storageClassName {value}, to use volume {volume.name}"
         edit = replace(ProvideClaim.of(key_of(claim), name, evidence.cluster), volume=volume.name)
         step = ManualStep(
-            action, result=GETS_VOLUME, remedy=RemedyKind.CORRECT_VALUE, edits=(edit,)
+            action, result=CLAIM_GETS_VOLUME, remedy=RemedyKind.CORRECT_VALUE, edits=(edit,)
         )
-        yield with_command(step, edit, evidence)
+        yield with_command_of_edit(step, edit, evidence)
 
 
-def release_volume(volume: PersistentVolume) -> ManualStep:
+def reuse_released_volume_step(volume: PersistentVolume) -> ManualStep:
     """Return the advice to make a Released volume available again."""
     return ManualStep(
         f"Remove the claimRef of PersistentVolume {volume.name}",
@@ -422,7 +426,7 @@ def nodes_lacking_only_a_volume(evidence: Evidence) -> list[str]:
     return [name for name in evidence.cluster.nodes if name not in refusing_nodes]
 
 
-def create_volume(claim: PersistentVolumeClaim, nodes: Sequence[str] = ()) -> ManualStep:
+def create_volume_step(claim: PersistentVolumeClaim, nodes: Sequence[str] = ()) -> ManualStep:
     """Return the advice to create a PersistentVolume by hand, with a manifest that fits the claim.
 
     With `nodes`, the example is a local volume on the first of them. Otherwise it is an NFS volume.
@@ -448,7 +452,7 @@ def create_volume(claim: PersistentVolumeClaim, nodes: Sequence[str] = ()) -> Ma
         diff = diff_of("A new PersistentVolume", {}, spec, "spec")
     on_nodes = f", on {join_few_names(nodes, 'or')}" if nodes else ""
     return ManualStep(
-        f"Create a PersistentVolume {wanted_volume(claim)}{on_nodes}",
+        f"Create a PersistentVolume {describe_wanted_volume(claim)}{on_nodes}",
         () if nodes else (Row(Label.NOTE, "nfs is an example: give the source of your storage"),),
         result="the claim binds to it",
         remedy=RemedyKind.CREATE_MISSING,
@@ -456,8 +460,8 @@ def create_volume(claim: PersistentVolumeClaim, nodes: Sequence[str] = ()) -> Ma
     )
 
 
-def volume_for_selector(claim: PersistentVolumeClaim) -> ManualStep:
+def selector_volume_step(claim: PersistentVolumeClaim) -> ManualStep:
     """Return the advice for a claim with a selector, which no StorageClass would help."""
-    step = create_volume(claim)
+    step = create_volume_step(claim)
     note = Row(Label.NOTE, "a StorageClass creates no volume for a claim that has a selector")
     return replace(step, notes=(note, *step.notes))

@@ -7,14 +7,14 @@ shown without a command that a user could paste.
 
 from collections.abc import Iterator
 
-from kschedx.advice.commands.stopping import with_stop
+from kschedx.advice.commands.stopping import with_stop_command
 from kschedx.advice.edits.claims import ProvideClaim
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.edits.manual import ManualStep, reading_step
 from kschedx.advice.edits.placement import AddNodeSelector
 from kschedx.advice.kubectl import checks
-from kschedx.advice.kubectl.diffs import diff_of, new_object
-from kschedx.advice.kubectl.recreation import still_unbound
+from kschedx.advice.kubectl.diffs import diff_of, new_object_diff
+from kschedx.advice.kubectl.recreation import still_unbound_command
 from kschedx.advice.remedies.diagnosis_steps.common_steps import (
     edit_step,
     events_step,
@@ -22,11 +22,14 @@ from kschedx.advice.remedies.diagnosis_steps.common_steps import (
 )
 from kschedx.advice.remedies.diagnosis_steps.own_spec import spec_diff
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
-from kschedx.advice.remedies.diagnosis_steps.storage.claims import ClaimProposer, start_empty
-from kschedx.advice.remedies.diagnosis_steps.storage.unbound import ClassProposer, create_volume
+from kschedx.advice.remedies.diagnosis_steps.storage.claims import ClaimProposer, empty_claim_step
+from kschedx.advice.remedies.diagnosis_steps.storage.unbound import (
+    ClassProposer,
+    create_volume_step,
+)
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.diagnosis.explain.diagnoses.storage.claims import GETS_VOLUME, is_from_template
+from kschedx.diagnosis.explain.diagnoses.storage.claims import CLAIM_GETS_VOLUME, is_from_template
 from kschedx.diagnosis.explain.diagnoses.storage.unusable_claims import (
     ClaimMissing,
     ClaimNeedsScheduler,
@@ -89,15 +92,19 @@ class ClaimMissingProposer(ClassProposer):
                 evidence, result="the claim is created again, with an empty volume"
             )
             yield replace(step, action=f"{step.action}{proviso}")
-        elif not self.is_replayable(evidence.snapshot):  # otherwise a tested fix creates the claim
+        elif not self.can_simulate_class_change(
+            evidence.snapshot
+        ):  # otherwise a tested fix creates the claim
             action = f"Create the claim {diagnosis.name} in namespace {namespace}"
             result = "the pod can be scheduled once the claim has a volume"
             spec = {"accessModes": ["ACCESS_MODE"], "resources": {"requests": {"storage": "SIZE"}}}
-            diff = new_object("PersistentVolumeClaim", diagnosis.name, spec)
+            diff = new_object_diff("PersistentVolumeClaim", diagnosis.name, spec)
             yield ManualStep(
                 action, result=result, remedy=RemedyKind.CREATE_MISSING, diff=diff
             ).with_check(
-                checks.get("pvc", checks.EVERYWHERE, look_for="that claim in another namespace")
+                checks.get(
+                    "pvc", checks.ALL_NAMESPACES_FLAG, look_for="that claim in another namespace"
+                )
             )
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
@@ -135,7 +142,7 @@ class ClaimTerminatingProposer(ClaimProposer):
             yield self._release_step(evidence, follow_up)
         else:
             action = f"Find out what holds up the deletion{follow_up}"
-            yield reading_step(action, self.describe, look_for="its finalizers")
+            yield reading_step(action, self.describe_claim_command, look_for="its finalizers")
 
     def _release_step(self, evidence: Evidence, follow_up: str) -> ManualStep:
         """Return the advice to remove the pods that keep the claim from being deleted.
@@ -153,7 +160,7 @@ class ClaimTerminatingProposer(ClaimProposer):
             (Row(Label.HARM, harm),),
             result="the deletion finishes, and the pod gets an empty volume",
             remedy=RemedyKind.LOSE_DATA if data_lost else RemedyKind.STOP_OTHER,
-            follows=data_lost,  # it comes after the step that retains the volume
+            is_follow_up=data_lost,  # it comes after the step that retains the volume
             loses_data=data_lost,
         )
         all_finished = diagnosis.all_finished(evidence)
@@ -175,7 +182,7 @@ class ClaimTerminatingProposer(ClaimProposer):
         if some_finished or evidence.own_workload in map(evidence.workload_of, pods):
             step = replace(step, deleted_pods=users)
             return step.after("until the workload may be interrupted", delete_command(users))
-        return with_stop(step, pods, evidence.snapshot)
+        return with_stop_command(step, pods, evidence.snapshot)
 
 
 class ForeignClaimProposer(ClaimProposer):
@@ -190,7 +197,7 @@ class ForeignClaimProposer(ClaimProposer):
         volume = diagnosis.name.removeprefix(f"{evidence.pod.name}-")
         yield ManualStep(
             "Rename the pod or its volume, so that the claim gets another name",
-            confirm=self.describe,
+            confirm=self.describe_claim_command,
             look_for="who uses the existing claim",
             diff=spec_diff(evidence, {"name": volume}, {"name": "NEW_NAME"}, f"volumes[{volume}]"),
             notes=(Row(Label.NOTE, "rename it in volumeMounts too"),),
@@ -199,11 +206,13 @@ class ForeignClaimProposer(ClaimProposer):
         )
         # The command deletes the claim only if it is still unbound, and so has no data.
         claim_arguments = "pvc", diagnosis.name, "-n", evidence.pod.namespace
-        is_bound = bool(diagnosis.item(evidence).spec.volume_name)
+        is_bound = bool(diagnosis.claim_object(evidence).spec.volume_name)
         yield ManualStep(
             f"Remove the existing claim {diagnosis.name}, if nobody needs it",
             (Row(Label.HARM, "its data may be lost"),),
-            join_commands([still_unbound(claim_arguments), kubectl("delete", *claim_arguments)]),
+            join_commands(
+                [still_unbound_command(claim_arguments), kubectl("delete", *claim_arguments)]
+            ),
             until="until you are sure that nobody needs that claim",
             loses_data=is_bound,
             result=result,
@@ -218,8 +227,8 @@ class VolumeLostProposer(ClaimProposer):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         volume = self.diagnosis.volume
-        claim = self.diagnosis.item(evidence)
-        if self.diagnosis.exists(evidence):
+        claim = self.diagnosis.claim_object(evidence)
+        if self.diagnosis.volume_exists(evidence):
             action = f"Correct the claimRef of volume {volume}, if it has this claim's data"
             ref = {"namespace": claim.namespace, "name": claim.name, "uid": claim.metadata.uid}
             patch = compact_json({"spec": {"claimRef": ref}})
@@ -228,17 +237,17 @@ class VolumeLostProposer(ClaimProposer):
         else:
             action = f"Create PersistentVolume {volume} again, if its disk still exists"
             command = ""
-            diff = create_volume(claim).diff
+            diff = create_volume_step(claim).diff
         step = ManualStep(
             action,
-            confirm=self.describe,
+            confirm=self.describe_claim_command,
             look_for="the status Bound afterwards",
             result="the claim is bound again, with its data",
             diff=diff,
             remedy=RemedyKind.CORRECT_VALUE,
         )
         yield step.after("until you are sure that no other claim needs that volume", command)
-        yield start_empty(self.diagnosis.claim, evidence)
+        yield empty_claim_step(self.diagnosis.claim, evidence)
 
 
 class ClaimNeedsSchedulerProposer(ClaimProposer):
@@ -258,5 +267,5 @@ class ClaimNeedsSchedulerProposer(ClaimProposer):
             f"Give {evidence.own_workload} the nodeSelector {HOSTNAME}={hostname} "
             "instead of nodeName"
         )
-        step = edit_step(AddNodeSelector(HOSTNAME, hostname), evidence, result=GETS_VOLUME)
+        step = edit_step(AddNodeSelector(HOSTNAME, hostname), evidence, result=CLAIM_GETS_VOLUME)
         yield replace(step, action=action)

@@ -9,7 +9,7 @@ simulated. `useless` and `allows` veto edits that only seem to work.
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from kschedx.advice.commands.stopping import with_replicas, with_stop
+from kschedx.advice.commands.stopping import with_scale_command, with_stop_command
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.claims import RecreateClaim
 from kschedx.advice.edits.corrections import CorrectVolumeNode, volume_affinity_diff
@@ -25,18 +25,18 @@ from kschedx.advice.remedies.diagnosis_steps.storage.claims import (
     NO_DATA_YET,
     REMOVAL_LOSES_DATA,
     ClaimProposer,
-    start_empty,
+    empty_claim_step,
 )
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_few_names, join_names, noun_and_names
-from kschedx.diagnosis.explain.diagnoses.neighbours.scope import pods_named
+from kschedx.diagnosis.explain.diagnoses.neighbours.scope import look_up_pods
 from kschedx.diagnosis.explain.diagnoses.nodes.near_labels import likely_intended_node
 from kschedx.diagnosis.explain.diagnoses.storage.claims import (
-    GETS_VOLUME,
+    CLAIM_GETS_VOLUME,
     decisive_volume_problems,
-    other_groups,
-    out_of_reach,
+    nodes_out_of_reach,
+    other_rejection_groups,
 )
 from kschedx.diagnosis.explain.diagnoses.storage.confined import VolumeInZone, VolumeOnNode, is_down
 from kschedx.diagnosis.explain.diagnoses.storage.in_use import (
@@ -87,7 +87,7 @@ def _repair_step(nodes: Sequence[str]) -> ManualStep:
 def volume_in_zone_steps(diagnosis: VolumeInZone, evidence: Evidence) -> Iterator[ManualStep]:
     """Advise a repair if all nodes in the volume's zone are dead. No new node would join there."""
     nodes = evidence.snapshot.all(Node)
-    nodes_in_zone = sorted(evidence.cluster.nodes.keys() - out_of_reach(evidence))
+    nodes_in_zone = sorted(evidence.cluster.nodes.keys() - nodes_out_of_reach(evidence))
     if all(nodes[name].labels.get(ZONE) in dead_zones(nodes) for name in nodes_in_zone):
         yield _repair_step(nodes_in_zone)
 
@@ -139,15 +139,15 @@ class VolumeOnNodeProposer(Proposer):
                 remedy=RemedyKind.MOVE_POD,
             ).with_check(checks.manifest("pv", diagnosis.volume, look_for))
         notes = []
-        if diagnosis.immediate_class(evidence):  # the volume was placed without regard to the pod
+        if diagnosis.misplacing_class(evidence):  # the volume was placed without regard to the pod
             hint = "use a StorageClass with WaitForFirstConsumer, or this can happen again"
             notes.append(Row(Label.NOTE, hint, is_detail=True))
-        yield start_empty(diagnosis.claim, evidence, *notes)
+        yield empty_claim_step(diagnosis.claim, evidence, *notes)
 
 
 def _rejections_at_volume(evidence: Evidence) -> list[RejectionGroup]:
     """Return the nodes that can reach the volume, grouped by why they reject the pod."""
-    return other_groups(evidence, out_of_reach(evidence))
+    return other_rejection_groups(evidence, nodes_out_of_reach(evidence))
 
 
 # The fixes for a volume that no node can reach.
@@ -215,7 +215,7 @@ class VolumeNodeGoneProposer(ClaimProposer):
             remedy=RemedyKind.OPEN_NODE,
         ).with_check(show_history)
         # The data went with the node, so starting empty counts as a real repair here.
-        yield replace(start_empty(self.diagnosis.claim, evidence), repairs_cause=True)
+        yield replace(empty_claim_step(self.diagnosis.claim, evidence), repairs_cause=True)
 
 
 class VolumeUnreachableProposer(ClaimProposer):
@@ -312,7 +312,7 @@ _ONE_REPLICA: Final = ManualStep(
 
 def _one_replica_step(evidence: Evidence) -> ManualStep:
     step = _ONE_REPLICA.with_check(_claim_users_check(evidence))
-    return with_replicas(step, evidence.template_owner, 1, evidence.snapshot)
+    return with_scale_command(step, evidence.template_owner, 1, evidence.snapshot)
 
 
 def _with_stop(step: ManualStep, users: Sequence[str], evidence: Evidence) -> ManualStep:
@@ -320,10 +320,10 @@ def _with_stop(step: ManualStep, users: Sequence[str], evidence: Evidence) -> Ma
 
     The step stays as it is if that would stop the Pending pod's own workload.
     """
-    pods = pods_named(users, evidence)
+    pods = look_up_pods(users, evidence)
     if not pods or evidence.own_workload in map(evidence.workload_of, pods):
         return step
-    return with_stop(step, pods, evidence.snapshot)
+    return with_stop_command(step, pods, evidence.snapshot)
 
 
 class VolumeElsewhereProposer(ClaimProposer):
@@ -344,7 +344,7 @@ class VolumeElsewhereProposer(ClaimProposer):
         diagnosis = self.diagnosis
         node = evidence.cluster.nodes.get(diagnosis.node)
         is_related = diagnosis.relation(evidence) is not Relation.UNRELATED
-        if node is None or diagnosis.leaving(evidence) or is_related:
+        if node is None or diagnosis.users_are_terminating(evidence) or is_related:
             return
         user = diagnosis.pods(evidence)[0]
         owner = template_owner(user, evidence.snapshot)
@@ -369,7 +369,9 @@ class VolumeElsewhereProposer(ClaimProposer):
                 )
             )
             yield with_out_of_service(step, diagnosis.node)
-        elif diagnosis.leaving(evidence):  # all pods that use the volume are terminating or gone
+        elif diagnosis.users_are_terminating(
+            evidence
+        ):  # all pods that use the volume are terminating or gone
             yield advise_waiting("Wait until the volume is detached")
         elif relation is Relation.REPLICA:
             yield _one_replica_step(evidence)
@@ -383,7 +385,7 @@ class VolumeElsewhereProposer(ClaimProposer):
                 checks.manifest("pod", diagnosis.users[0], "its owner, which would start it again")
             )
             yield _with_stop(step, diagnosis.users, evidence)
-        if not diagnosis.leaving(evidence) and relation is not Relation.OLD_REVISION:
+        if not diagnosis.users_are_terminating(evidence) and relation is not Relation.OLD_REVISION:
             yield ManualStep(
                 "Copy the data to a ReadWriteMany volume, and use that",
                 result="pods on several nodes can share it",
@@ -400,7 +402,9 @@ def volume_in_use_steps(diagnosis: VolumeInUse, evidence: Evidence) -> Iterator[
     """Yield the advice for a claim or a disk that only one pod may use, and another pod has."""
     if evidence.situation not in (Situation.FULL_NOW, Situation.PLACEMENT_EXCLUDES_ALL):
         return
-    if diagnosis.has_twin(evidence):  # another replica of the same workload has the volume
+    if diagnosis.is_used_by_replica(
+        evidence
+    ):  # another replica of the same workload has the volume
         yield _one_replica_step(evidence)
     else:
         step = ManualStep(
@@ -432,7 +436,7 @@ class CapacityNotPublishedProposer(ClaimProposer):
         ).with_check(
             checks.columns(
                 "deployments,statefulsets,daemonsets",
-                checks.EVERYWHERE,
+                checks.ALL_NAMESPACES_FLAG,
                 ARGS=".spec.template.spec.containers[*].args",
                 look_for="that option among the provisioner's",
             )
@@ -476,7 +480,7 @@ def storage_full_steps(diagnosis: StorageFull, evidence: Evidence) -> Iterator[M
         f"Give {diagnosis.node} at least {shortfall} more storage of class "
         f"{diagnosis.storage_class}, by adding a disk or removing unused volumes",
         (REMOVAL_LOSES_DATA,),
-        result=GETS_VOLUME,
+        result=CLAIM_GETS_VOLUME,
         remedy=RemedyKind.RAISE_LIMIT,
     ).with_check(checks.get("pv", look_for="Released volumes of that class"))
     if diagnosis.largest_bytes:
@@ -491,7 +495,7 @@ def storage_full_steps(diagnosis: StorageFull, evidence: Evidence) -> Iterator[M
         yield ManualStep(
             action,
             (NO_DATA_YET,),
-            result=GETS_VOLUME,
+            result=CLAIM_GETS_VOLUME,
             remedy=RemedyKind.REQUEST_MUCH_LOWER,
             diff=diff,
         )

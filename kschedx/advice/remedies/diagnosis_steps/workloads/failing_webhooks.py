@@ -25,7 +25,7 @@ from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.core import Service
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.events import Reported
+from kschedx.model.cluster.events import ReportedMessage
 from kschedx.model.cluster.needs import Need
 from kschedx.model.cluster.printed_commands import compact_json, join_commands, kubectl
 from kschedx.model.cluster.webhooks import (
@@ -49,7 +49,7 @@ _BYPASS_WARNING: Final = (Row(Label.HARM, "pods that are created meanwhile bypas
 
 
 def webhook_steps(
-    name: str, need: Need | None, recorded: Reported | None, evidence: Evidence
+    name: str, need: Need | None, recorded: ReportedMessage | None, evidence: Evidence
 ) -> Iterator[ManualStep]:
     """Yield the ways past the failing webhook `name`, and past all others with the same Service.
 
@@ -59,12 +59,12 @@ def webhook_steps(
     service = need.name if need else ""
     configurations = _group_by_configuration(_blocking_webhooks(name, service, evidence))
     ignore_command = join_commands(_ignore_failure_commands(configurations))
-    error = call_error(recorded)
+    error = classify_call_error(recorded)
     check = _webhook_check(need, configurations, error)
     names = join_names([configuration for _, configuration in configurations])
     where = f" in {names}" if len(configurations) > 1 else ""
 
-    if need and evidence.actor(need).is_asker:
+    if need and evidence.actor(need).includes_waiting_pod:
         # The refused pods are the webhook's own, so it cannot recover by itself.
         action = f"Set the webhook's failurePolicy to Ignore{where} until its pod is Ready"
         yield unblocking_step(action, _BYPASS_WARNING, ignore_command).with_check(check)
@@ -100,9 +100,9 @@ def _blocking_webhooks(name: str, service: str, evidence: Evidence) -> list[Conf
 
 def _webhook_check(need: Need | None, configurations: _Configurations, error: CallError) -> Check:
     """Return the read-only command that shows most about why the call fails."""
-    if error.field and len(configurations) == 1:
-        return checks.manifest(*next(iter(configurations)), error.field)
-    if error.field:
+    if error.look_for and len(configurations) == 1:
+        return checks.manifest(*next(iter(configurations)), error.look_for)
+    if error.look_for:
         return checks.webhooks("the configuration that has it")
     if need:
         namespace, _, service = need.name.partition("/")
@@ -146,7 +146,7 @@ class CallError(NamedTuple):
     """
     remedy: str
     """The instruction for the user."""
-    field: str = ""
+    look_for: str = ""
     """What to look for in the webhook's configuration; empty if its Service says more."""
 
 
@@ -174,7 +174,7 @@ _CALL_ERRORS: Final = (
 _UNKNOWN_ERROR: Final = CallError((), "Repair that webhook")
 
 
-def call_error(report: Reported | None) -> CallError:
+def classify_call_error(report: ReportedMessage | None) -> CallError:
     """Return how the call has failed according to a controller's report, or a general error."""
     phrases = {phrase.template for phrase in report.phrases} if report else set()
     return next(

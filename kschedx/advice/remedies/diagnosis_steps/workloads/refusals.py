@@ -15,11 +15,11 @@ from typing import ClassVar, Final
 from kschedx.advice.edits.manual import ManualStep, no_fix_step
 from kschedx.advice.kubectl import checks
 from kschedx.advice.kubectl.checks import Check
-from kschedx.advice.kubectl.diffs import diff_of, new_object
+from kschedx.advice.kubectl.diffs import diff_of, new_object_diff
 from kschedx.advice.remedies.create_limit_range import limit_range_step
-from kschedx.advice.remedies.diagnosis_steps.own_spec import spec_check
+from kschedx.advice.remedies.diagnosis_steps.own_spec import spec_field_check
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
-from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import save_step
+from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import save_objects_step
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
@@ -48,17 +48,17 @@ from kschedx.diagnosis.explain.diagnoses.workloads.refusals import (
     ResourcesRefused,
     RuntimeClassMissing,
     ServiceAccountMissing,
-    demands,
     enforced_level,
+    quota_requires_amounts,
     recorded_refusal,
 )
-from kschedx.diagnosis.explain.diagnoses.workloads.states import cause_of, subject_of
+from kschedx.diagnosis.explain.diagnoses.workloads.states import not_created_cause, subject_of
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, format_exact
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.named_objects import NO_SERVICE_ACCOUNT, names_in
+from kschedx.model.cluster.named_objects import NO_SERVICE_ACCOUNT, names_by_refusal_code
 from kschedx.model.cluster.ownership import pods_of, replica_sets_of
 from kschedx.model.cluster.pod_creation import (
     CreationRefusal,
@@ -72,8 +72,8 @@ from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.workload_progress import active_pods
 from kschedx.model.ecosystem.event_phrases import Meaning
 from kschedx.model.ecosystem.injectors import INJECTOR_OF, REQUESTS, amount_annotation
-from kschedx.model.snapshot.admission.pod_security import ENFORCE
-from kschedx.model.snapshot.kinds import APPLIED
+from kschedx.model.snapshot.admission.pod_security import ENFORCE_LABEL
+from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 
 _SAVED_QUOTA_FILE: Final = "saved-quota.yaml"
 
@@ -91,8 +91,8 @@ class RefusedProposer(Proposer):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         check = self.check(evidence)
-        refusal = cause_of(evidence, self.diagnosis.code)
-        if step := injected_step(refusal, evidence):
+        refusal = not_created_cause(evidence, self.diagnosis.code)
+        if step := injected_container_step(refusal, evidence):
             yield step.with_check(check)
         else:
             step = unblocking_step(self.advice(evidence), remedy=self.remedy_kind)
@@ -100,7 +100,7 @@ class RefusedProposer(Proposer):
 
     def advice(self, evidence: Evidence) -> str:
         """Return the step's instruction. By default, it comes from a template in the diagnosis."""
-        return self.diagnosis.fill(self.diagnosis.remedy, evidence)
+        return self.diagnosis.fill_template(self.diagnosis.remedy, evidence)
 
     def completed(self, step: ManualStep, evidence: Evidence) -> ManualStep:
         """Return the step with the command or the diff that carries it out, if one is known."""
@@ -128,7 +128,7 @@ def refusal_ended_steps(diagnosis: RefusalEnded, evidence: Evidence) -> Iterator
     """Yield how to make the controller try again now, as the cause of its refusal is gone."""
     workload = subject_of(evidence).item
     snapshot = evidence.snapshot
-    if not isinstance(workload, APPLIED):
+    if not isinstance(workload, APPLIED_WORKLOADS):
         return
     # Any update of the object that creates the pods ends its controller's backoff.
     owners = replica_sets_of(snapshot, workload) if workload.uses_replica_sets else (workload,)
@@ -174,7 +174,7 @@ class RuntimeClassMissingProposer(ObjectMissingProposer):
 
     def completed(self, step: ManualStep, evidence: Evidence) -> ManualStep:
         fields = {"handler": "HANDLER_IN_THE_NODES_RUNTIME"}
-        return replace(step, diff=new_object("RuntimeClass", self.diagnosis.name, fields, ""))
+        return replace(step, diff=new_object_diff("RuntimeClass", self.diagnosis.name, fields, ""))
 
 
 class ServiceAccountMissingProposer(ObjectMissingProposer):
@@ -210,7 +210,7 @@ def pod_security_violated_steps(
 ) -> Iterator[ManualStep]:
     """Yield the advice to meet the namespace's Pod Security level, and then to lower that level."""
     namespace = evidence.pod.namespace
-    step = injected_step(cause_of(evidence, diagnosis.code), evidence)
+    step = injected_container_step(not_created_cause(evidence, diagnosis.code), evidence)
     if step is None:
         step = unblocking_step(
             _pod_security_action(diagnosis, evidence), remedy=RemedyKind.CORRECT_VALUE
@@ -220,14 +220,14 @@ def pod_security_violated_steps(
         look_for = "the value that each field must have"
         check = checks.get("events", "-n", namespace, selector, look_for=look_for)
     else:
-        check = spec_check(evidence, "containers[*].securityContext", "those fields")
+        check = spec_field_check(evidence, "containers[*].securityContext", "those fields")
     yield step.with_check(check)
 
     level = enforced_level(evidence)
-    old_labels = {ENFORCE: level} if level else {}
-    new_labels = {ENFORCE: "LOWER_LEVEL"}
+    old_labels = {ENFORCE_LABEL: level} if level else {}
+    new_labels = {ENFORCE_LABEL: "LOWER_LEVEL"}
     yield unblocking_step(
-        f"Lower the level in the label {ENFORCE} of namespace {namespace}, "
+        f"Lower the level in the label {ENFORCE_LABEL} of namespace {namespace}, "
         "if the pods need their privileges",
         (Row(Label.HARM, "allows these privileges to all pods of the namespace"),),
         remedy=RemedyKind.RELAX_RULE,
@@ -256,7 +256,9 @@ class NoSecurityConstraintProposer(NoSecurityPolicyProposer):
     def completed(self, step: ManualStep, evidence: Evidence) -> ManualStep:
         namespace = evidence.pod.namespace
         workload = subject_of(evidence).item
-        account = names_in(evidence.pod.spec, workload, evidence.snapshot)[NO_SERVICE_ACCOUNT]
+        account = names_by_refusal_code(evidence.pod.spec, workload, evidence.snapshot)[
+            NO_SERVICE_ACCOUNT
+        ]
         if account is None:  # the input does not show it
             account = "SERVICE_ACCOUNT"
         elif not account:
@@ -281,12 +283,12 @@ class QuotaExceededProposer(RefusedProposer):
         refusal = self.diagnosis.refusal(evidence)
         if isinstance(refusal, QuotaRefusal):
             # `need` is 0 if the pod omits a required amount, which no higher limit would cure.
-            if not refusal.need or refusal.injected:
+            if not refusal.need or refusal.injected_container:
                 return step
             hard = format_exact(counted_resource(refusal.resource), refusal.hard)
             before = {refusal.resource: hard}
             after = {refusal.resource: "HIGHER_LIMIT"}
-        elif demands(evidence):  # the recorded message is about such an omission
+        elif quota_requires_amounts(evidence):  # the recorded message is about such an omission
             return step
         else:
             before = {}
@@ -297,11 +299,15 @@ class QuotaExceededProposer(RefusedProposer):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         quota = self.diagnosis.name
         (usual_step,) = super().manual_steps(evidence)
-        refusal = cause_of(evidence, self.diagnosis.code)
+        refusal = not_created_cause(evidence, self.diagnosis.code)
         if isinstance(refusal, QuotaRefusal) and refusal.is_miscounted:
             yield _recount_quota_step(quota, evidence.pod.namespace)
             return
-        omits_amounts = not refusal.need if isinstance(refusal, QuotaRefusal) else demands(evidence)
+        omits_amounts = (
+            not refusal.need
+            if isinstance(refusal, QuotaRefusal)
+            else quota_requires_amounts(evidence)
+        )
         if not omits_amounts:
             yield usual_step
             return
@@ -311,7 +317,9 @@ class QuotaExceededProposer(RefusedProposer):
         defaults_step = None
         if isinstance(workload, Workload):
             defaults_step = limit_range_step(workload, quota, evidence.snapshot)
-        if injected_step(refusal, evidence):  # the usual step is then about that container
+        if injected_container_step(
+            refusal, evidence
+        ):  # the usual step is then about that container
             yield usual_step
             if defaults_step:
                 yield defaults_step
@@ -334,7 +342,7 @@ def _recount_quota_step(quota: str, namespace: str) -> ManualStep:
 
 def refusal_not_read_steps(diagnosis: RefusalNotRead, evidence: Evidence) -> Iterator[ManualStep]:
     """Yield how to save the objects that have the refusal's message, which the input lacks."""
-    yield save_step(evidence.snapshot, "deploy,rs,events")
+    yield save_objects_step(evidence.snapshot, "deploy,rs,events")
 
 
 def creation_refused_steps(diagnosis: CreationRefused, evidence: Evidence) -> Iterator[ManualStep]:
@@ -352,9 +360,9 @@ def creation_refused_steps(diagnosis: CreationRefused, evidence: Evidence) -> It
         key = f"{workload.namespace}/{workload.name}"
         check = checks.manifest(workload.kind_name.lower(), key, "the field that the error quotes")
         step = no_fix_step("Compare the error with the pod template", check)
-    is_quoted_in_full = recorded is not None and recorded.is_whole
+    is_quoted_in_full = recorded is not None and recorded.is_fully_quoted
     if not is_quoted_in_full:
-        step = step.with_check(checks.described(workload, "the whole message"))
+        step = step.with_check(checks.describe_object(workload, "the whole message"))
     yield step
 
 
@@ -396,14 +404,14 @@ class PolicyDeniesProposer(DeniedProposer):
 # The advice if the API server refuses pods because of a container that a webhook injects.
 
 
-def injected_step(refusal: NotCreated | None, evidence: Evidence) -> ManualStep | None:
+def injected_container_step(refusal: NotCreated | None, evidence: Evidence) -> ManualStep | None:
     """Return the advice if an injected container, such as Istio's proxy, is at fault; else None.
 
     That container is not in the pod template, so the usual advice to edit it would not work.
     """
-    if not (isinstance(refusal, CreationRefusal) and refusal.injected):
+    if not (isinstance(refusal, CreationRefusal) and refusal.injected_container):
         return None
-    container = refusal.injected
+    container = refusal.injected_container
     if isinstance(refusal, SecurityRefusal):
         # A mesh's CNI plugin sets up the network in place of its privileged init container.
         product = INJECTOR_OF[container].product
@@ -417,7 +425,7 @@ def injected_step(refusal: NotCreated | None, evidence: Evidence) -> ManualStep 
     if isinstance(refusal, ResourceRefusal):
         side = refusal.side
         resource = refusal.resource
-        amount = str(refusal.accepted.get(side, amount))
+        amount = str(refusal.accepted_amounts.get(side, amount))
     elif isinstance(refusal, QuotaRefusal):
         side, _, resource = refusal.resource.rpartition(".")  # such as "requests.cpu", or "cpu"
         amount = "LOWER_AMOUNT" if refusal.need else amount

@@ -13,8 +13,8 @@ from kschedx.advice.edits.manual import ManualStep, reading_step
 from kschedx.advice.edits.workloads import SetStrategy
 from kschedx.advice.kubectl import checks
 from kschedx.advice.remedies.diagnosis_steps.common_steps import (
-    check_step,
-    inclusion_steps,
+    check_component_step,
+    steps_to_run_daemon_on_node,
     with_out_of_service,
 )
 from kschedx.advice.remedy_kinds import RemedyKind
@@ -33,8 +33,8 @@ from kschedx.diagnosis.explain.diagnoses.workloads.states import (
     Suspended,
     WaitsForOldPod,
     WantsNoPods,
+    count_unseen_pods,
     subject_of,
-    unseen_pods,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.preemption_rows import name_pods
@@ -68,14 +68,14 @@ def _read_more_step(evidence: Evidence) -> ManualStep:
     """Return how to find out more about a subject for which no cause is known."""
     subject = subject_of(evidence)
     item = subject.item
-    if file := progress.added_manifest(item, subject.pods, evidence.snapshot):
+    if file := progress.added_manifest_file(item, subject.pods, evidence.snapshot):
         # The workload comes from the option --with, and is not in the cluster yet.
         return reading_step(
             "Check the manifest, which simulates its pods",
             kschedx("check", file, options=("-n", item.namespace)),
             look_for="pods that get no node, or that evict others",
         )
-    if unseen_pods(evidence) >= subject.state.missing > 0:
+    if count_unseen_pods(evidence) >= subject.state.missing > 0:
         # According to the workload's status, the missing pods exist. Only the input lacks them.
         command = kubectl("get", "pods", "-n", item.namespace, "-o", "json")
         return reading_step("Add its pods to the input", command)
@@ -113,7 +113,7 @@ def suspended_steps(diagnosis: Suspended, evidence: Evidence) -> Iterator[Manual
 
 def selects_no_node_steps(diagnosis: SelectsNoNode, evidence: Evidence) -> Iterator[ManualStep]:
     """Yield how a DaemonSet that excludes every node can get a pod on the closest one."""
-    _, action = diagnosis.why(evidence)
+    _, action = diagnosis.exclusion_and_remedy(evidence)
     result = f"it gets a pod on {diagnosis.node}"
     daemon_set = subject_of(evidence).item
     node = evidence.cluster.nodes[diagnosis.node]
@@ -121,9 +121,11 @@ def selects_no_node_steps(diagnosis: SelectsNoNode, evidence: Evidence) -> Itera
     # A DaemonSet for another platform, such as Windows, should not run on these nodes.
     is_for_other_platform = diagnosis.label.endswith(("kubernetes.io/os", "kubernetes.io/arch"))
     if diagnosis.is_finding(evidence):  # its selector is misspelt
-        yield from inclusion_steps(action, daemon_set, node, result)
+        yield from steps_to_run_daemon_on_node(action, daemon_set, node, result)
     elif not is_for_other_platform:
-        yield from inclusion_steps(action, daemon_set, node, result, ", if it should run there")
+        yield from steps_to_run_daemon_on_node(
+            action, daemon_set, node, result, ", if it should run there"
+        )
 
 
 def controller_silent_steps(
@@ -132,7 +134,7 @@ def controller_silent_steps(
     """Yield the advice to check a controller that has not seen the workload's latest change."""
     (need,) = diagnosis.needs(evidence)
     controller = evidence.actor(need)
-    step = check_step(controller)
+    step = check_component_step(controller)
     yield replace(step, action=f"{step.action}, if this lasts")
 
 
@@ -150,14 +152,16 @@ def jobs_pile_up_steps(diagnosis: JobsPileUp, evidence: Evidence) -> Iterator[Ma
 
 def pods_not_ready_steps(diagnosis: PodsNotReady, evidence: Evidence) -> Iterator[ManualStep]:
     """Yield the advice to read the log of the first pod that has a known fault, such as crashes."""
-    proviso = "" if diagnosis.lasts(evidence) else ", if that lasts"
+    proviso = "" if diagnosis.fault_persists(evidence) else ", if that lasts"
     first_fault = next(diagnosis.faults(evidence), None)
     if first_fault is None:
         return
     pod, fault = first_fault
     action = f"Find out why pod {pod.name} {fault.state}{proviso}"
     step = reading_step(action, log_command(pod, fault.container), look_for="the last error")
-    yield replace(step, always=True)  # keep it even if other advice already says where to look
+    yield replace(
+        step, is_always_shown=True
+    )  # keep it even if other advice already says where to look
     if diagnosis.in_rollout and fault.container:
         yield from _stop_old_pod_first(pod, evidence)
 

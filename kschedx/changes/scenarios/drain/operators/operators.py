@@ -17,18 +17,23 @@ from kschedx.changes.scenarios.drain.operators.reaction import (
     OperatorHold,
     Reaction,
     SwitchoverReaction,
-    lifted,
     selects_primary,
+    without_selector,
 )
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.cluster.managed_by import managed_by
 from kschedx.model.cluster.mutations.example import own_empty_dirs
-from kschedx.model.cluster.operators import Operated, operator_of, operator_of_pod, whole_resource
+from kschedx.model.cluster.operators import (
+    OperatorResource,
+    operator_of,
+    operator_of_pod,
+    whole_resource,
+)
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.ecosystem.operator_budgets import (
     BUDGET_RULES,
     SCRATCH_VOLUMES,
-    UNSIMULATED,
+    UNSIMULATED_OPERATORS,
     BudgetRules,
     BudgetSwitch,
 )
@@ -42,10 +47,10 @@ from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.simulation import Simulation
 
 
-class Managed(Record):
+class ManagedResource(Record):
     """A custom resource, such as a database, whose operator has an entry in `BUDGET_RULES`."""
 
-    resource: Operated
+    resource: OperatorResource
     namespace: str
 
     def __str__(self) -> str:
@@ -88,7 +93,7 @@ class Operators:
     def __init__(self, simulation: Simulation, pods: Collection[LivePod]) -> None:
         """Find the operators of `pods`, and let them take part in the simulation."""
         self._world = simulation.world
-        self._managed = list(dict.fromkeys(filter(None, map(self.managed_of, pods))))
+        self._managed = list(dict.fromkeys(filter(None, map(self.managed_resource_of, pods))))
         self._reactions: list[Reaction] = []
         for managed in self._managed:
             self._reactions += self._start_reactions(simulation, managed)
@@ -102,9 +107,9 @@ class Operators:
 
     def _needs_switchover(self, live: LivePod) -> bool:
         """Whether the pod is a database's primary, which a budget keeps until a switchover."""
-        if not any(self.governs(key) for key in self._world.budgets.of(live.pod)):
+        if not any(self.governs(key) for key in self._world.budgets.covering(live.pod)):
             return False
-        managed = self.managed_of(live)
+        managed = self.managed_resource_of(live)
         return managed is not None and managed.rules.switchover is not None
 
     @property
@@ -112,7 +117,7 @@ class Operators:
         """The sorted names of the known operators that have pods on the nodes, such as "Rook"."""
         return tuple(sorted({managed.rules.operator for managed in self._managed}))
 
-    def managed_of(self, live: LivePod) -> Managed | None:
+    def managed_resource_of(self, live: LivePod) -> ManagedResource | None:
         """Return the pod's custom resource; None unless its operator is in `BUDGET_RULES`."""
         resource = operator_of_pod(live.pod, self._world.initial.snapshot)
         if resource is None:
@@ -121,7 +126,7 @@ class Operators:
         resource = whole_resource(resource, live.pod)
         if (resource.group, resource.kind) not in BUDGET_RULES:
             return None
-        return Managed(resource, live.pod.namespace)
+        return ManagedResource(resource, live.pod.namespace)
 
     def has_local_data(self, live: LivePod) -> bool:
         """Whether the pod has an emptyDir that is not scratch space of an operator or a proxy."""
@@ -132,27 +137,27 @@ class Operators:
         scratch_volumes = SCRATCH_VOLUMES.get(resource.group, ()) if resource else ()
         return bool(volumes.difference(scratch_volumes))
 
-    def sparing(self, live: LivePod) -> Managed | None:
+    def storage_cluster_tolerating_loss(self, live: LivePod) -> ManagedResource | None:
         """Return the storage cluster that can do without this pod while its node is drained.
 
         That holds for a pod under one of the operator's own budgets, such as an OSD of Rook, and
         for a pod that only serves its own node. Return None for any other pod.
         """
-        managed = self.managed_of(live)
+        managed = self.managed_resource_of(live)
         if managed is None or (domain_rule := managed.rules.domains) is None:
             return None
         # Use the budgets from before the drain, because the operator lifts one during the drain.
         budgets = self._world.initial.snapshot.all(PodDisruptionBudget)
         operator_keys = {key for key, budget in budgets.items() if managed.writes(budget)}
-        is_covered = not operator_keys.isdisjoint(self._world.initial.budgets.of(live.pod))
+        is_covered = not operator_keys.isdisjoint(self._world.initial.budgets.covering(live.pod))
         is_node_agent = live.pod.labels.get("app") in domain_rule.node_agents
         return managed if is_covered or is_node_agent else None
 
-    def budgets_of(self, managed: Managed) -> list[PodDisruptionBudget]:
+    def budgets_of(self, managed: ManagedResource) -> list[PodDisruptionBudget]:
         """Return the budgets that the resource's operator writes, as they are now."""
         return list(filter(managed.writes, self._world.snapshot.all(PodDisruptionBudget).values()))
 
-    def writer_of(self, key: str) -> Managed | None:
+    def writer_of(self, key: str) -> ManagedResource | None:
         """Return the known custom resource whose operator writes the budget `key`, if any."""
         budget = self._budget(key)
         reaction = self._reaction_of(key)
@@ -178,11 +183,11 @@ class Operators:
             return None
         # The API server refuses to evict a pod with several budgets, whatever they allow. The
         # operator then only matters if it can take the pod out of this budget.
-        if not hold.deselects and self._has_several_budgets(blocked):
+        if not hold.ends_by_deselecting_pod and self._has_several_budgets(blocked):
             return None
         return hold
 
-    def unknown_owner(self, key: str) -> Operated | None:
+    def unknown_owner(self, key: str) -> OperatorResource | None:
         """Return the custom resource that owns the budget, if its operator's rules are not known.
 
         Return None if the operator is known, or if no custom resource owns the budget.
@@ -195,7 +200,9 @@ class Operators:
             return None
         return owner
 
-    def _guess_owner_by_name(self, key: str, budget: PodDisruptionBudget) -> Operated | None:
+    def _guess_owner_by_name(
+        self, key: str, budget: PodDisruptionBudget
+    ) -> OperatorResource | None:
         """Return the custom resource of the budget's pods, if the budget is named after it.
 
         Some operators, such as Longhorn, do that instead of setting an owner reference.
@@ -243,7 +250,7 @@ class Operators:
             (live for live in pods if live.ready and mover in live.pod.labels.values()), None
         )
 
-    def may_lift(self, key: str, blocked: LivePod) -> str:
+    def describe_possible_release(self, key: str, blocked: LivePod) -> str:
         """Return a clause on how the budget may still let the pod go in the real cluster.
 
         That takes an action of an operator which is not simulated. The result is empty if no such
@@ -252,12 +259,12 @@ class Operators:
         if owner := self.unknown_owner(key):
             budget = f"budget {key}" if self._has_several_budgets(blocked) else "the budget"
             clause = f"{budget} belongs to {owner}, whose operator is not simulated"
-            facts = UNSIMULATED.get(owner.group)
+            facts = UNSIMULATED_OPERATORS.get(owner.group)
             return f"{clause}: {facts.lifts}" if facts and facts.lifts else clause
         if mover := self.mover_of(key):
             return f"the operator may move the pod itself, because {mover} is running"
 
-        managed = self.managed_of(blocked) if self._world.snapshot.redacted else None
+        managed = self.managed_resource_of(blocked) if self._world.snapshot.redacted else None
         if managed is not None and (managed.rules.switchover or managed.rules.domains):
             # A snapshot from an earlier release of kschedx may have redacted the labels by which
             # the operator's budgets are recognized.
@@ -268,10 +275,10 @@ class Operators:
                     "but redaction hides the labels that decide"
                 )
         hold = self.obstacle(key, blocked)
-        return "" if hold is None else hold.may_end
+        return "" if hold is None else hold.possible_end
 
     def _has_several_budgets(self, live: LivePod) -> bool:
-        return len(self._world.budgets.of(live.pod)) > 1
+        return len(self._world.budgets.covering(live.pod)) > 1
 
     def _budget(self, key: str) -> PodDisruptionBudget:
         return self._world.snapshot.all(PodDisruptionBudget)[key]
@@ -285,11 +292,13 @@ class Operators:
             if reaction.rules.switchover is None:
                 return reaction
             # A namespace can have several databases, each with a budget for its primary.
-            if any(key in self._world.budgets.of(live.pod) for live in reaction.pods()):
+            if any(key in self._world.budgets.covering(live.pod) for live in reaction.pods()):
                 return reaction
         return None
 
-    def _start_reactions(self, simulation: Simulation, managed: Managed) -> Iterator[Reaction]:
+    def _start_reactions(
+        self, simulation: Simulation, managed: ManagedResource
+    ) -> Iterator[Reaction]:
         """Remove the budgets that the resource switches off, and yield its operator's reactions."""
         rules = managed.rules
         owner = managed.owner
@@ -303,11 +312,11 @@ class Operators:
                     continue
                 keeps_primary_budget = switch.keeps_primary and instances > 1
                 lifted_budgets = [
-                    lifted(budget)
+                    without_selector(budget)
                     for budget in self.budgets_of(managed)
                     if not (keeps_primary_budget and selects_primary(budget, rules.switchover))
                 ]
-                simulation.disruption.rewrite(owner.namespace, lifted_budgets)
+                simulation.disruption.update_namespace(owner.namespace, lifted_budgets)
             yield SwitchoverReaction(simulation, owner, rules, instances)
         if rules.health is not None:
             for budget in self.budgets_of(managed):

@@ -28,15 +28,15 @@ class OperatorHold(Record):
     """A clause on what the operator waits for."""
     waits_for: LivePod | None = None
     """The pod that would have to become Ready; None if the operator waits for no pod."""
-    lasting: bool = False
+    is_permanent: bool = False
     """Whether only a change of the custom resource ends the hold."""
-    may_end: str = ""
+    possible_end: str = ""
     """A clause on how the hold may end in a way that is not simulated; empty if it cannot."""
     advice: str = ""
     """A sentence on what the user can do, without the full stop. It is not simulated."""
-    deselects: bool = False
+    ends_by_deselecting_pod: bool = False
     """Whether the budget no longer selects the pod once the hold ends."""
-    uncordons: bool = False
+    advises_uncordon: bool = False
     """Whether the advice is to uncordon the pod's node."""
 
 
@@ -71,13 +71,13 @@ def is_up(live: LivePod) -> bool:
     return live.ready and live.active
 
 
-def first_down(pods: Iterable[LivePod]) -> LivePod | None:
+def first_down_pod(pods: Iterable[LivePod]) -> LivePod | None:
     """Return a pod that is not up, if possible one without a node; None if all are up."""
     down_pods = (live for live in pods if not is_up(live))
     return min(down_pods, key=lambda live: bool(live.node), default=None)
 
 
-def lifted(budget: PodDisruptionBudget) -> PodDisruptionBudget:
+def without_selector(budget: PodDisruptionBudget) -> PodDisruptionBudget:
     """Return the budget without a selector, which is how the simulation removes a budget.
 
     The budget then covers no pod, but reports can still name it.
@@ -164,16 +164,16 @@ class SwitchoverReaction(Reaction):
             return OperatorHold(
                 f"keeps the primary, which {operator} has not moved",
                 f"{operator} acts only on a new cordon, and {blocked.node} was cordoned before",
-                may_end="the operator may still be at work, if that was a moment ago",
+                possible_end="the operator may still be at work, if that was a moment ago",
                 advice=f"Uncordon {blocked.node} before the drain, so that {operator} tries again",
-                deselects=True,
-                uncordons=True,
+                ends_by_deselecting_pod=True,
+                advises_uncordon=True,
             )
         if self._instances == 1:
             if self._rule.deletes_pods:
                 return None  # the operator deletes the primary itself
             reason = f"{self.resource} has only one instance, so there is no replica to promote"
-            return OperatorHold(cause, reason, lasting=True)
+            return OperatorHold(cause, reason, is_permanent=True)
         # CloudNativePG waits for all replicas, unless one of them has no node.
         waits_for_replicas = self._rule.needs_all_replicas and all(live.node for live in replicas)
         if waits_for_replicas and len(ready) < self._instances - 1:
@@ -181,10 +181,10 @@ class SwitchoverReaction(Reaction):
                 f"{operator} waits until all instances of {self.resource} are Ready, "
                 f"and only {len(ready) + 1} of {self._instances} are"
             )
-            return OperatorHold(cause, reason, first_down(replicas))
+            return OperatorHold(cause, reason, first_down_pod(replicas))
         if not ready:
             return OperatorHold(
-                cause, f"{self.resource} has no Ready replica", first_down(replicas)
+                cause, f"{self.resource} has no Ready replica", first_down_pod(replicas)
             )
         if all(map(self._is_leaving, ready)):
             return OperatorHold(
@@ -223,7 +223,7 @@ class SwitchoverReaction(Reaction):
 
         Nothing is deleted while any pod of the database is down.
         """
-        if not candidates or first_down(self.pods()) is not None:
+        if not candidates or first_down_pod(self.pods()) is not None:
             return False
         live = candidates[0]
         if (live.key, live.node) in self._moved_pods:
@@ -247,7 +247,7 @@ class SwitchoverReaction(Reaction):
             changed = True
         if changed:
             # The budgets select by role, so they now cover other pods.
-            self.disruption.rewrite(self.resource.namespace)
+            self.disruption.update_namespace(self.resource.namespace)
         return changed
 
 
@@ -319,7 +319,7 @@ class HealthReaction(Reaction):
         else:
             spec = replace(budget.spec, min_available=self._pod_count - allowed_evictions)
         if spec != budget.spec:
-            self.disruption.rewrite(budget.namespace, [replace(budget, spec=spec)])
+            self.disruption.update_namespace(budget.namespace, [replace(budget, spec=spec)])
         return spec != budget.spec
 
     def obstacle(self, blocked: LivePod) -> OperatorHold | None:
@@ -329,7 +329,7 @@ class HealthReaction(Reaction):
             reason = (
                 f"{operator} allows none while {self.resource} has only one {self._lone_role} node"
             )
-            return OperatorHold("never allows an eviction", reason, lasting=True)
+            return OperatorHold("never allows an eviction", reason, is_permanent=True)
         cause = f"waits until the cluster is {good_health}"
         if self._unhealthy and self._health == good_health:
             # The budget blocks although the resource's status reports good health.
@@ -339,7 +339,7 @@ class HealthReaction(Reaction):
                     f"it needs all pods of {self.resource}, "
                     f"although they are Ready and the health is {good_health}"
                 ),
-                may_end=f"{operator} may not have updated the budget yet",
+                possible_end=f"{operator} may not have updated the budget yet",
                 advice=(
                     f"Check whether {self.resource} defines the budget, if it does not change soon"
                 ),
@@ -352,10 +352,12 @@ class HealthReaction(Reaction):
             return OperatorHold(
                 cause,
                 f"all pods of {self.resource} are Ready, but {why}",
-                may_end=f"{operator} allows an eviction again once the cluster is {good_health}",
+                possible_end=(
+                    f"{operator} allows an eviction again once the cluster is {good_health}"
+                ),
                 advice=f"Wait until {self.resource} is {good_health}, or find out why it is not",
             )
-        down_pod = first_down(self.pods())
+        down_pod = first_down_pod(self.pods())
         reason_to_wait = f"{operator} allows no eviction while a pod of {self.resource} is down"
         return None if down_pod is None else OperatorHold(cause, reason_to_wait, down_pod)
 
@@ -379,12 +381,12 @@ class FreezeReaction(Reaction):
         return OperatorHold(
             "waits until a critical operation ends",
             f"the pod has the label {label}, as during a bootstrap or a major upgrade",
-            may_end="the pod can leave once that label is removed",
+            possible_end="the pod can leave once that label is removed",
             advice=(
                 f"Wait until the pods of {self.resource} lose the label {label}, "
                 "or remove it if it was set by hand"
             ),
-            deselects=True,
+            ends_by_deselecting_pod=True,
         )
 
 
@@ -464,7 +466,9 @@ class DomainReaction(Reaction):
     def _awaited_pod(self) -> LivePod | None:
         """Return a pod that the operator waits for before it unblocks; None if there is none."""
         pods_of = self.world.store.pods_of_workload
-        return first_down(live for owner in self._newly_down_workloads() for live in pods_of(owner))
+        return first_down_pod(
+            live for owner in self._newly_down_workloads() for live in pods_of(owner)
+        )
 
     def sync(self) -> bool:
         down = self._newly_down_workloads()
@@ -482,7 +486,7 @@ class DomainReaction(Reaction):
             rule.budget, app_label, max_unavailable=1
         )
         if not down:
-            changed = [default, *map(lifted, self._blocking_budgets)]
+            changed = [default, *map(without_selector, self._blocking_budgets)]
             self._blocking_budgets = []
         else:
             down_domain = self._labels_by_workload[down[0]].get(domain_label, "")
@@ -498,14 +502,14 @@ class DomainReaction(Reaction):
                 )
                 for domain in sorted(other_domains)
             ]
-            changed = [lifted(default), *self._blocking_budgets]
+            changed = [without_selector(default), *self._blocking_budgets]
             if live := self._awaited_pod():
                 sentence = (
                     f"{self.rules.operator} lifts budget {rule.budget} for {self._domain_type} "
                     f"{down_domain}, and blocks the other failure domains meanwhile"
                 )
                 self.world.record("operator", live, sentence=sentence)
-        self.disruption.rewrite(self.resource.namespace, changed)
+        self.disruption.update_namespace(self.resource.namespace, changed)
         return True
 
     def _make_budget(
@@ -528,7 +532,7 @@ class DomainReaction(Reaction):
             return OperatorHold(
                 "waits until the data has healed",
                 f"{operator} still blocks this failure domain after an earlier disruption",
-                may_end=f"{operator} lifts the budget once the data has healed",
+                possible_end=f"{operator} lifts the budget once the data has healed",
                 advice=f"Wait until the data of {self.resource} has healed",
             )
         if awaited is None or not self._blocking_budgets:
@@ -543,7 +547,7 @@ class DomainReaction(Reaction):
             "waits for a pod in another failure domain",
             f"{operator} lets only one {self._domain_type} be down at a time",
             awaited,
-            may_end=may_end,
+            possible_end=may_end,
         )
 
     def _shared_domain_type(self, first: LivePod, second: LivePod) -> str:

@@ -2,8 +2,8 @@
 
 A *pod slot* is one unit of a node's allocatable `pods`. If the slots are used up, the answer also
 looks for one group of pods that holds most of them, as pods that some program leaks would. Both
-diagnoses read `evidence.shortage`, which says what the pod's nodes lack. Their `lack` is the clause
-for the answer's first sentence, and `shared_reason` that for a list of many pods.
+diagnoses read `evidence.shortage`, which says what the pod's nodes lack. Their `describe_lack` is
+the clause for the answer's first sentence, and `shared_reason` that for a list of many pods.
 """
 
 from __future__ import annotations
@@ -12,12 +12,12 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Final, Self
 
 from kschedx.base.record import Record
-from kschedx.diagnosis.explain.autoscaling.refusal import held_back_clause, pool_fault
+from kschedx.diagnosis.explain.autoscaling.refusal import obstacle_clause, pool_fault
 from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
 from kschedx.diagnosis.explain.diagnoses.capacity.lacks_room import (
     LacksRoom,
+    describe_lacking_nodes,
     describe_nodes_without_room,
-    lacking_nodes,
     shortage_of,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
@@ -121,7 +121,7 @@ class NoPodSlot(LacksRoom):
         shortage = evidence.shortage
         if shortage is None or shortage.resource != PODS or not shortage.short_everywhere:
             return None
-        node = evidence.cluster.nodes[shortage.closest]
+        node = evidence.cluster.nodes[shortage.closest_node]
         limit = node.allocatable.get(PODS, 0)
         is_limited_by_addresses = not has_addresses_for(limit + 1, node)
         return cls(PODS, limit, is_limited_by_addresses)
@@ -148,7 +148,7 @@ class NoPodSlot(LacksRoom):
                 )
                 return
 
-    def lack(self, evidence: Evidence) -> str:
+    def describe_lack(self, evidence: Evidence) -> str:
         return describe_nodes_without_room(
             evidence, "has no free pod slot", "have no free pod slot"
         )
@@ -158,7 +158,7 @@ class NoPodSlot(LacksRoom):
 
     def resource_rows(self, evidence: Evidence) -> Iterator[Row]:
         shortage = shortage_of(evidence)
-        node = evidence.cluster.nodes[shortage.closest]
+        node = evidence.cluster.nodes[shortage.closest_node]
         yield from room_rows(evidence)
         if holders := slot_holders(shortage.nodes, evidence):
             where = (
@@ -214,13 +214,13 @@ class AutoscalerHeldBack(LacksRoom):
             return None
         return cls(shortage.resource, scale_up.autoscaler, scale_up.obstacle.value)
 
-    def lack(self, evidence: Evidence) -> str:
+    def describe_lack(self, evidence: Evidence) -> str:
         if shortage_of(evidence).too_small:
             return describe_nodes_without_room(evidence, "is too small", "are too small")
-        return lacking_nodes(evidence)
+        return describe_lacking_nodes(evidence)
 
     def why_no_new_node(self, evidence: Evidence) -> str:
-        return held_back_clause(scale_up_of(evidence), evidence)
+        return obstacle_clause(scale_up_of(evidence), evidence)
 
     def shared_reason(self, evidence: Evidence) -> str:
         pools = evidence.target_pools.describe_nodes(shortage_of(evidence).nodes)

@@ -12,7 +12,7 @@ from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.leads.actors import ActorState
 from kschedx.diagnosis.explain.remark import Remark, make_remark
 from kschedx.model.api.quantity import scheduler_amount
-from kschedx.model.cluster.accounting import is_extended
+from kschedx.model.cluster.accounting import is_extended_resource
 from kschedx.model.cluster.daemon_pods import why_excluded
 from kschedx.model.cluster.needs import Need, NeedKind
 from kschedx.model.cluster.node_view import NodeView
@@ -23,17 +23,19 @@ from kschedx.replay.engine.causes.room import InsufficientResource
 def plugin_remarks(evidence: Evidence) -> Iterator[Remark]:
     """Yield remarks on the devices that nodes do not report, or report as unhealthy."""
     nodes_not_reporting: dict[str, list[str]] = {}
-    lacking = evidence.causes.on_nodes_if(InsufficientResource, lambda c: is_extended(c.resource))
+    lacking = evidence.causes.on_nodes_if(
+        InsufficientResource, lambda c: is_extended_resource(c.resource)
+    )
     for name, cause in lacking:
         node = evidence.cluster.nodes[name]
         yield from _unhealthy_device_remarks(node, cause.resource)
         if cause.resource not in node.node.status.capacity:
             nodes_not_reporting.setdefault(cause.resource, []).append(name)
     for resource, nodes in nodes_not_reporting.items():
-        yield from missing_plugin(Need(NeedKind.RESOURCE, resource, tuple(nodes)), evidence)
+        yield from missing_plugin_remarks(Need(NeedKind.RESOURCE, resource, tuple(nodes)), evidence)
 
 
-def missing_plugin(need: Need, evidence: Evidence) -> Iterator[Remark]:
+def missing_plugin_remarks(need: Need, evidence: Evidence) -> Iterator[Remark]:
     """Yield a remark if the DaemonSet of a device plugin or DRA driver is not Ready on the nodes.
 
     `need` names the resource or driver, and the nodes that do not report it.

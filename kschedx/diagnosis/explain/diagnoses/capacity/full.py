@@ -2,9 +2,9 @@
 
 `NodesFull` is the general case, and the other classes recognize special ones. All read
 `evidence.shortage`, which has the nodes that the pod may use and what they lack; its `resource` is
-the scarcest one. A class's `lack` is the clause for the answer's first sentence, such as "all 3
-nodes have too little free cpu", and `shared_reason` is that for a list of many pods. `rows` are the
-labelled lines of the answer, and `remarks` are extra sentences for --details.
+the scarcest one. A class's `describe_lack` is the clause for the answer's first sentence, such as
+"all 3 nodes have too little free cpu", and `shared_reason` is that for a list of many pods. `rows`
+are the labelled lines of the answer, and `remarks` are extra sentences for --details.
 """
 
 from collections import Counter
@@ -14,10 +14,10 @@ from typing import Self
 from kschedx.base.words import MAX_NAMES_LISTED, format_count, inflect, join_few_names, join_names
 from kschedx.diagnosis.explain.diagnoses.capacity.lacks_room import (
     LacksRoom,
+    describe_lacking_nodes,
     describe_nodes_without_room,
-    lacking_nodes,
+    describe_shortage,
     shortage_of,
-    too_little,
 )
 from kschedx.diagnosis.explain.diagnoses.neighbours.scope import is_sibling
 from kschedx.diagnosis.explain.evidence import Evidence
@@ -33,9 +33,9 @@ from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.api.quantity import CPU, MEMORY, PODS, format_exact, show
+from kschedx.model.api.quantity import CPU, MEMORY, PODS, format_exact, show_amount
 from kschedx.model.api.scheduling import PREEMPT_NEVER, PriorityClass
-from kschedx.model.cluster.accounting import is_extended
+from kschedx.model.cluster.accounting import is_extended_resource
 from kschedx.model.cluster.needs import NeedKind
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.ownership import is_one_per_node
@@ -67,7 +67,7 @@ class RoomReserved(LacksRoom):
         if (shortage := evidence.shortage) is None:
             return None
         for node in evidence.cluster.nominated:
-            lacking = shortage.lacks(node)
+            lacking = shortage.lacking_on(node)
             nominees = reserving_pods(node, evidence.attempt.pod, evidence.cluster)
             if not nominees or not lacking or PODS in lacking:
                 continue
@@ -97,7 +97,7 @@ class RoomReserved(LacksRoom):
         ]
         if others:
             room = ", ".join(
-                f"{show(name, amount)} {name}" for name, amount in pod.spec_requests.items()
+                f"{show_amount(name, amount)} {name}" for name, amount in pod.spec_requests.items()
             )
             yield make_remark(
                 "room-held-by-nomination",
@@ -109,7 +109,7 @@ class RoomReserved(LacksRoom):
                 waiting_pod_count=len(others),
             )
 
-    def lack(self, evidence: Evidence) -> str:
+    def describe_lack(self, evidence: Evidence) -> str:
         return f"the free room on {self.node} is reserved for {name_pods(self.pods, evidence)}"
 
     def resource_rows(self, evidence: Evidence) -> Iterator[Row]:
@@ -156,8 +156,8 @@ class PreemptionRefused(LacksRoom):
             return None
         return cls(shortage.resource, by_hand.nodes[0], by_hand.pods)
 
-    def lack(self, evidence: Evidence) -> str:
-        lack = too_little(shortage_of(evidence), evidence)
+    def describe_lack(self, evidence: Evidence) -> str:
+        lack = describe_shortage(shortage_of(evidence), evidence)
         why = why_not_tried(evidence) or "the scheduler evicts no pod for it"
         return f"{self.node} has {lack}, and {why}"
 
@@ -182,12 +182,12 @@ class DaemonNodeFull(LacksRoom):
         if shortage is None or not is_one_per_node(evidence.pod) or shortage.too_small:
             return None
         is_tied_to_one_node = len(evidence.attempt.traces) == 1  # only one node was checked
-        return cls(shortage.resource, shortage.closest) if is_tied_to_one_node else None
+        return cls(shortage.resource, shortage.closest_node) if is_tied_to_one_node else None
 
-    def lack(self, evidence: Evidence) -> str:
+    def describe_lack(self, evidence: Evidence) -> str:
         # An answer about a planned change has not mentioned a pod that "its" could refer to.
         node = f"node {self.node}" if evidence.planned else f"its node, {self.node},"
-        return f"{node} has {too_little(shortage_of(evidence), evidence)}"
+        return f"{node} has {describe_shortage(shortage_of(evidence), evidence)}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         yield from super().rows(evidence)
@@ -239,7 +239,11 @@ class ResourceUsedUp(LacksRoom):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         shortage = evidence.shortage
-        if shortage is None or not shortage.short_everywhere or not is_extended(shortage.resource):
+        if (
+            shortage is None
+            or not shortage.short_everywhere
+            or not is_extended_resource(shortage.resource)
+        ):
             return None
         resource = shortage.resource
         return cls(resource, shortage.need(resource), shortage.most_free(resource))
@@ -260,7 +264,7 @@ class ResourceUsedUp(LacksRoom):
                 return f" of model {model}"
         return ""
 
-    def lack(self, evidence: Evidence) -> str:
+    def describe_lack(self, evidence: Evidence) -> str:
         shortage = shortage_of(evidence)
         model = self._describe_gpu_model(evidence)
         lack = f"{self._describe_free(evidence)}{model}"
@@ -364,14 +368,14 @@ class NodesFull(LacksRoom):
         yield from _never_preempts_remarks(attempt, cluster)
         yield from _victim_remarks(attempt, cluster)
 
-    def lack(self, evidence: Evidence) -> str:
-        return lacking_nodes(evidence)
+    def describe_lack(self, evidence: Evidence) -> str:
+        return describe_lacking_nodes(evidence)
 
     def shared_reason(self, evidence: Evidence) -> str:
         # Without the amount, all workloads that wait in a full pool share one row.
         lack = (
             f"the nodes{evidence.node_scope_text} have "
-            f"{too_little(shortage_of(evidence), evidence)}"
+            f"{describe_shortage(shortage_of(evidence), evidence)}"
         )
         return ", and ".join(filter(None, (lack, self.why_no_new_node(evidence))))
 
@@ -380,10 +384,10 @@ class NodesFull(LacksRoom):
         yield from room_rows(evidence)
         yield from _scattered_rows(shortage, evidence)
         yield from _competitor_rows(shortage, evidence)
-        if defaults := deciding_defaults(shortage, evidence):
+        if defaults := limit_range_filling_node(shortage, evidence):
             limit_range, amount = defaults
             unit = evidence.unit(self.resource)
-            node = evidence.cluster.nodes[shortage.closest]
+            node = evidence.cluster.nodes[shortage.closest_node]
             yield Row(
                 Label.WHY,
                 f"defaults of {limit_range} make up {unit.number(amount)} of the "
@@ -391,14 +395,14 @@ class NodesFull(LacksRoom):
             )
 
 
-def deciding_defaults(shortage: Shortage, evidence: Evidence) -> tuple[str, int] | None:
+def limit_range_filling_node(shortage: Shortage, evidence: Evidence) -> tuple[str, int] | None:
     """Return (LimitRange, amount) if its default requests fill the node that is closest to fitting.
 
     The amount is the sum of these defaults on the node. It must be at least half of the node's
     requests, and more than the pod lacks. Otherwise, return None.
     """
     resource = shortage.resource
-    node = evidence.cluster.nodes[shortage.closest]
+    node = evidence.cluster.nodes[shortage.closest_node]
     if resource not in (CPU, MEMORY) or shortage.resources != (resource,):
         return None
     amount_by_limit_range = Counter[str]()

@@ -16,7 +16,7 @@ from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.rejections.funnel import FunnelStage
 from kschedx.diagnosis.explain.rejections.funnel_rows import describe_obstacle
 from kschedx.diagnosis.explain.rejections.node_rows import (
-    named_or_counted,
+    name_or_count_nodes,
     node_rows,
     rejection_rows,
 )
@@ -24,7 +24,7 @@ from kschedx.diagnosis.explain.resources.rows import room_rows
 from kschedx.diagnosis.explain.resources.shortage import Shortage
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.quantity import PODS
-from kschedx.model.cluster.accounting import is_extended
+from kschedx.model.cluster.accounting import is_extended_resource
 from kschedx.replay.engine.causes.claims import VolumeInOtherZone, VolumeOutOfReach
 
 
@@ -45,9 +45,11 @@ def describe_nodes_without_room(evidence: Evidence, singular: str, plural: str) 
     predicate = inflect(count, singular, plural)
     if others := shortage.others:
         why = describe_obstacle(others, evidence) if _headline_covers_other_nodes(evidence) else ""
-        nodes = named_or_counted(shortage.nodes, evidence)
+        nodes = name_or_count_nodes(shortage.nodes, evidence)
         if why:
-            return f"{nodes} {predicate}, and {named_or_counted(others[0].nodes, evidence)} {why}"
+            return (
+                f"{nodes} {predicate}, and {name_or_count_nodes(others[0].nodes, evidence)} {why}"
+            )
         other_count = sum(len(group.nodes) for group in others)
         other_nodes = inflect(other_count, others[0].nodes[0], "the others")
         return f"{nodes} {predicate}, and it cannot use {other_nodes}"
@@ -73,12 +75,12 @@ def _headline_covers_other_nodes(evidence: Evidence) -> bool:
     )
 
 
-def too_little(shortage: Shortage, evidence: Evidence) -> str:
+def describe_shortage(shortage: Shortage, evidence: Evidence) -> str:
     """Return what the nodes lack, such as "too little free cpu" or "no free pod slot"."""
     if shortage.short_everywhere == (PODS,):
         return "no free pod slot"
     names = shortage.short_everywhere or shortage.resources
-    if shortage.short_everywhere and is_extended(shortage.resource):
+    if shortage.short_everywhere and is_extended_resource(shortage.resource):
         # Name only the GPUs, for example: the pods that hold them also hold the cpu.
         names = (shortage.resource,)
     nouns = ["pod slots" if name == PODS else evidence.unit(name).noun for name in names]
@@ -89,9 +91,9 @@ def too_little(shortage: Shortage, evidence: Evidence) -> str:
     return f"too {few} free {join_few_names(nouns, conjunction)}"
 
 
-def lacking_nodes(evidence: Evidence) -> str:
+def describe_lacking_nodes(evidence: Evidence) -> str:
     """Say which nodes lack what, such as "all 3 nodes have too little free cpu"."""
-    lack = too_little(shortage_of(evidence), evidence)
+    lack = describe_shortage(shortage_of(evidence), evidence)
     return describe_nodes_without_room(evidence, f"has {lack}", f"have {lack}")
 
 
@@ -101,12 +103,12 @@ class LacksRoom(Diagnosis):
     resource: str
     """The resource that is short, or "pods" for pod slots."""
 
-    def lack(self, evidence: Evidence) -> str:
+    def describe_lack(self, evidence: Evidence) -> str:
         """Return the headline's first clause, such as "all 3 nodes have too little free cpu"."""
         raise NotImplementedError
 
     def reason(self, evidence: Evidence) -> str:
-        lack = self.lack(evidence)
+        lack = self.describe_lack(evidence)
         scale_up = evidence.scale_up
         if scale_up is not None and scale_up.adds:
             if scale_up.has_joined:
@@ -115,7 +117,9 @@ class LacksRoom(Diagnosis):
         refusal = self.why_no_new_node(evidence)
         if not refusal:
             return lack
-        if shortage_of(evidence).others:  # `lack` has two clauses already, so use a shorter one
+        if shortage_of(
+            evidence
+        ).others:  # `describe_lack` has two clauses already, so use a shorter one
             return f"no usable node has room for it, and {refusal}"
         return f"{lack}, and {refusal}"
 
@@ -125,7 +129,7 @@ class LacksRoom(Diagnosis):
         if scale_up is not None and scale_up.event is not None and scale_up.event.taint:
             return f"{scale_up.autoscaler} adds no node because of {scale_up.event.taint}"
         if scale_up is not None and scale_up.event is not None and scale_up.event.mismatch:
-            return f"no autoscaled {scale_up.groups} suits it"
+            return f"no autoscaled {scale_up.group_noun} suits it"
         return refusal_clause(evidence)
 
     def autoscaler_clause(self, evidence: Evidence) -> str:
@@ -142,7 +146,7 @@ class LacksRoom(Diagnosis):
             else shortage.nodes
         )
         yield from node_rows(evidence, covered)
-        if len(evidence.left) > 1:
+        if len(evidence.remaining_groups) > 1:
             # The nodes have different causes. Without any Nodes row, the investigation would add
             # its `common_rows`, which would repeat the headline. So yield these, but for --details.
             yield from (row.as_detail() for row in rejection_rows(covered, evidence))
@@ -158,7 +162,7 @@ class LacksRoom(Diagnosis):
         shortage = shortage_of(evidence)
         if self.resource == PODS or shortage.too_small or _has_one_user(shortage, evidence):
             return None
-        return shortage.closest, self.resource
+        return shortage.closest_node, self.resource
 
 
 def _volume_rows(evidence: Evidence) -> Iterator[Row]:
@@ -174,7 +178,7 @@ def _volume_rows(evidence: Evidence) -> Iterator[Row]:
 
 def _has_one_user(shortage: Shortage, evidence: Evidence) -> bool:
     """Return whether the only node that lacks room has a single pod that uses the resource."""
-    if len(shortage.nodes) > 1 or evidence.cluster.nominated.get(shortage.closest):
+    if len(shortage.nodes) > 1 or evidence.cluster.nominated.get(shortage.closest_node):
         return False
-    pods = evidence.cluster.nodes[shortage.closest].pods
+    pods = evidence.cluster.nodes[shortage.closest_node].pods
     return sum(bool(pod.requests.get(shortage.resource)) for pod in pods) == 1

@@ -3,8 +3,8 @@
 `PodTooLarge` also looks for the amount that was meant: "cpu: 500" is probably a typo for 500m, or
 the workload's other pods run with less. `RequestRaised` blames a VerticalPodAutoscaler, a
 LimitRange or a webhook. Both read `evidence.shortage`, which says what the pod's nodes lack. Their
-`lack` is the clause for the answer's first sentence, and `shared_reason` that for a list of many
-pods. Amounts are in millicores for cpu, and in bytes for memory.
+`describe_lack` is the clause for the answer's first sentence, and `shared_reason` that for a list
+of many pods. Amounts are in millicores for cpu, and in bytes for memory.
 """
 
 from collections.abc import Iterator, Sequence
@@ -14,14 +14,18 @@ from typing import Final, Self
 from kschedx.base.record import Record, replace
 from kschedx.base.words import inflect, join_names
 from kschedx.diagnosis.explain.autoscaling.refusal import refusal_clause
-from kschedx.diagnosis.explain.blame import gets_further, with_previous_revision, without_raise
+from kschedx.diagnosis.explain.blame import (
+    gets_further,
+    repair_by_rollback,
+    repair_of_raised_request,
+)
 from kschedx.diagnosis.explain.diagnoses.capacity.lacks_room import (
     LacksRoom,
     describe_nodes_without_room,
     shortage_of,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.remark import Causes, Remark, amount_fact, make_remark
+from kschedx.diagnosis.explain.remark import CauseIndex, Remark, amount_fact, make_remark
 from kschedx.diagnosis.explain.resources.requests import (
     RequestOrigin,
     earlier_request,
@@ -30,12 +34,19 @@ from kschedx.diagnosis.explain.resources.requests import (
 )
 from kschedx.diagnosis.explain.resources.rows import KUBELET_RESOURCES, room_rows
 from kschedx.diagnosis.explain.resources.shortage import Shortage
-from kschedx.diagnosis.explain.second_cause import Repair, repair_by
+from kschedx.diagnosis.explain.second_cause import Repair, repair_by_correction
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Container, Pod, PodSpec
-from kschedx.model.api.quantity import CPU, MEMORY, PODS, format_exact, scheduler_amount, show
+from kschedx.model.api.quantity import (
+    CPU,
+    MEMORY,
+    PODS,
+    format_exact,
+    scheduler_amount,
+    show_amount,
+)
 from kschedx.model.api.vertical_autoscaler import VpaUpdates
-from kschedx.model.cluster.operators import followers_of
+from kschedx.model.cluster.operators import init_containers_following
 from kschedx.model.cluster.ownership import (
     pods_of,
     replica_sets_of,
@@ -68,13 +79,13 @@ class MeantRequest(Record):
     after: int
     """The amount that was probably meant."""
     container: str
-    as_in: str = ""
+    who_requests_it: str = ""
     """Words on who requests `after`, such as "its other pods request"; empty for a wrong unit."""
 
-    def corrected(self, evidence: Evidence, container: Container) -> Container:
+    def correct_container(self, evidence: Evidence, container: Container) -> Container:
         """Return a container of the pod as it would be with the amount that was meant."""
         # An operator may copy the container's resources to some init containers.
-        followers = followers_of(evidence.pod, self.container, evidence.snapshot)
+        followers = init_containers_following(evidence.pod, self.container, evidence.snapshot)
         resources = container.resources
         meant = {self.resource: format_exact(self.resource, self.after)}
         has_wrong_request = _request_of(container, self.resource) == self.before
@@ -126,7 +137,7 @@ class PodTooLarge(LacksRoom):
                 deployment=f"{workload.namespace}/{workload.name}",
             )
 
-    def lack(self, evidence: Evidence) -> str:
+    def describe_lack(self, evidence: Evidence) -> str:
         shortage = shortage_of(evidence)
         # Name no resource if some nodes have another cause, or are too small for another resource.
         if shortage.others or not shortage.exceeds_all(self.resource):
@@ -162,7 +173,7 @@ class PodTooLarge(LacksRoom):
     def _is_due_to_revision(self, resources: Sequence[str], evidence: Evidence) -> bool:
         """Return whether the last revision has raised these requests, and undoing it would help."""
         has_grown = all(_growth_of_request(name, evidence) > 0 for name in resources)
-        undo = with_previous_revision(evidence) if has_grown else None
+        undo = repair_by_rollback(evidence) if has_grown else None
         return undo is not None and gets_further(undo, evidence)
 
     def shared_reason(self, evidence: Evidence) -> str:
@@ -191,15 +202,15 @@ class PodTooLarge(LacksRoom):
                 now = evidence.unit(self.resource).amount(free)
                 text = f"at most {now} beside the running pods"
                 yield Row(Label.FREE, text, is_replayed=True)
-        if (proven := self.proven_request(evidence)) is not None:
+        if (proven := self.request_used_before(evidence)) is not None:
             has_several_containers = len(evidence.pod.spec.containers) > 1
             whose = f" for container {proven.container}" if has_several_containers else ""
-            text = f"{proven.as_in} {format_exact(self.resource, proven.after)}{whose}"
+            text = f"{proven.who_requests_it} {format_exact(self.resource, proven.after)}{whose}"
             # If the previous revision had another request, the Needs row shows that already.
             before = earlier_request(evidence.attempt.pod, self.resource, evidence.cluster)
             yield Row(Label.FOUND, text, is_detail=bool(before))
 
-    def proven_request(self, evidence: Evidence) -> MeantRequest | None:
+    def request_used_before(self, evidence: Evidence) -> MeantRequest | None:
         """Return a lower request that the pod's workload has used.
 
         The amount comes from the workload's running pods or from an older revision. Return None if
@@ -224,9 +235,9 @@ class PodTooLarge(LacksRoom):
                     self._requests_by_container(other).get(meant.container) for other in running
                 }
                 if len(amounts) > 1:
-                    return replace(meant, as_in="one of its other pods requests")
+                    return replace(meant, who_requests_it="one of its other pods requests")
                 who = inflect(len(running), "its other pod requests", "its other pods request")
-                return replace(meant, as_in=who)
+                return replace(meant, who_requests_it=who)
 
         oldest_first = sorted(
             replica_sets_of(snapshot, workload),
@@ -234,7 +245,7 @@ class PodTooLarge(LacksRoom):
         )
         for replica_set in reversed(oldest_first):
             if meant := self._request_that_fits(replica_set.template.spec, pod):
-                return replace(meant, as_in="an older revision requests")
+                return replace(meant, who_requests_it="an older revision requests")
         return None
 
     def _request_that_fits(self, other_spec: PodSpec, pod: Pod) -> MeantRequest | None:
@@ -283,15 +294,15 @@ class PodTooLarge(LacksRoom):
 
     def repair(self, evidence: Evidence) -> Repair | None:
         requests = self.wrong_units(evidence)
-        if not requests or self.proven_request(evidence):
+        if not requests or self.request_used_before(evidence):
             return super().repair(evidence)
 
         def correct(pod: Pod) -> Pod:
             for request in requests:
-                pod = pod.with_containers(partial(request.corrected, evidence))
+                pod = pod.with_containers(partial(request.correct_container, evidence))
             return pod
 
-        return repair_by(correct)
+        return repair_by_correction(correct)
 
     def _requests_by_container(self, spec: PodSpec) -> dict[str, int]:
         """Return each container's request of this resource, by the container's name."""
@@ -311,14 +322,14 @@ def _growth_of_request(resource: str, evidence: Evidence) -> int:
     return 0 if before is None else pod.spec_requests.get(resource, 0) - before
 
 
-def _request_remarks(pod: PodView, causes: Causes) -> Iterator[Remark]:
+def _request_remarks(pod: PodView, causes: CauseIndex) -> Iterator[Remark]:
     """Yield remarks if a VerticalPodAutoscaler or an init container sets a lacking request."""
     lacking = {cause.resource for cause in causes.examples(InsufficientResource)}
     updates = VpaUpdates.of(pod.pod)
     autoscaler = updates.autoscaler
     container_names = [container.name for container in pod.pod.spec.containers]
     for resource in sorted(lacking):
-        if any(updates.has_set(pod.pod, name, resource) for name in container_names):
+        if any(updates.has_set_request(pod.pod, name, resource) for name in container_names):
             yield make_remark(
                 "set-by-autoscaler",
                 f"maxAllowed in VerticalPodAutoscaler {autoscaler} limits what its pods request",
@@ -335,7 +346,7 @@ def _request_remarks(pod: PodView, causes: Causes) -> Iterator[Remark]:
                 init_container=request.init_container,
                 **amount_fact("request", resource, request.amount),
             )
-        if not request.plain:  # it consists of more than the request of one container
+        if not request.is_single_container:  # it consists of more than the request of one container
             yield from _init_order_remarks(pod, resource, request.amount)
 
 
@@ -355,7 +366,7 @@ def _init_order_remarks(pod: PodView, resource: str, amount: int) -> Iterator[Re
         yield make_remark(
             "init-order",
             f"with {join_names(step_names)} before {join_names(sidecar_names)} "
-            f"the pod would request only {show(resource, reordered_amount)} {resource}",
+            f"the pod would request only {show_amount(resource, reordered_amount)} {resource}",
             resource=resource,
             init_steps=step_names,
             sidecars=sidecar_names,
@@ -408,7 +419,11 @@ class RequestRaised(LacksRoom):
         if _growth_of_request(resource, evidence) > origin.added:
             return None  # the workload's own last change has added more
         diagnosis = cls(resource, need, origin.source.value, origin.name, origin.added)
-        return diagnosis if gets_further(without_raise(origin, resource), evidence) else None
+        return (
+            diagnosis
+            if gets_further(repair_of_raised_request(origin, resource), evidence)
+            else None
+        )
 
     def origin_of_request(self, evidence: Evidence) -> RequestOrigin:
         """Return what has raised the pod's request, and by how much."""
@@ -416,7 +431,7 @@ class RequestRaised(LacksRoom):
         assert origin is not None
         return origin
 
-    def lack(self, evidence: Evidence) -> str:
+    def describe_lack(self, evidence: Evidence) -> str:
         limit = "size" if shortage_of(evidence).exceeds_all(self.resource) else "free room"
         return (
             f"{self.origin_of_request(evidence).actor} raises its {self.resource} request "

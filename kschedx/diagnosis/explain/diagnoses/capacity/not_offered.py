@@ -2,8 +2,9 @@
 
 A pod that requests nvidia.com/gpu stays Pending if the device plugin does not work, reports devices
 as unhealthy, or publishes another name. The plugin is the *actor*, the component that should meet
-the pod's *need* for the resource. `reason` or `lack` is the clause for the answer's first sentence,
-and the *outlook* says what happens if nobody acts: `STAYS` means "It will not fix itself."
+the pod's *need* for the resource. `reason` or `describe_lack` is the clause for the answer's first
+sentence, and the *outlook* says what happens if nobody acts: `STAYS` means "It will not fix
+itself."
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -28,7 +29,7 @@ from kschedx.diagnosis.explain.resources.rows import KUBELET_RESOURCES, needs_ro
 from kschedx.diagnosis.explain.second_cause import Repair
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.quantity import PODS, format_exact, scheduler_amount
-from kschedx.model.cluster.accounting import is_extended
+from kschedx.model.cluster.accounting import is_extended_resource
 from kschedx.model.cluster.needs import Need, NeedKind
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.ecosystem.actors import known_actor
@@ -55,7 +56,7 @@ class DevicesUnhealthy(Diagnosis):
         if evidence.shortage is None:
             return None
         lacking = evidence.causes.on_nodes_if(
-            InsufficientResource, lambda cause: is_extended(cause.resource)
+            InsufficientResource, lambda cause: is_extended_resource(cause.resource)
         )
         for name, cause in lacking:
             if len(evidence.causes.by_node[name]) != 1:
@@ -168,7 +169,7 @@ class ResourceMissing(LacksRoom):
             return None  # a node does have some of it
         nodes = [evidence.cluster.nodes[name] for name in shortage.nodes]
         similar = _similar_resource(resource, nodes)
-        if not is_extended(resource):
+        if not is_extended_resource(resource):
             return cls(resource, similar=similar)
         labels = known_actor(NeedKind.RESOURCE, resource).hardware_labels
         hardware = tuple(
@@ -192,7 +193,11 @@ class ResourceMissing(LacksRoom):
         return evidence.actor(need)
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
-        if is_extended(self.resource) and not self.similar and not is_worth_waiting(evidence):
+        if (
+            is_extended_resource(self.resource)
+            and not self.similar
+            and not is_worth_waiting(evidence)
+        ):
             actor = self.actor(evidence)
             # A plugin is right to have no pod on nodes that are not meant to have the devices.
             if actor.need.certain or not actor.lacks_pod:
@@ -219,7 +224,7 @@ class ResourceMissing(LacksRoom):
                 node_count=len(nodes),
             )
 
-    def lack(self, evidence: Evidence) -> str:
+    def describe_lack(self, evidence: Evidence) -> str:
         if shortage_of(evidence).others:
             return describe_nodes_without_room(
                 evidence, f"has no {self.resource}", f"have no {self.resource}"
@@ -234,7 +239,7 @@ class ResourceMissing(LacksRoom):
         elif self.resource in KUBELET_RESOURCES:
             nodes = join_few_names(shortage_of(evidence).nodes)
             yield Row(Label.FOUND, f"no {self.resource} in status.allocatable of {nodes}")
-        elif is_extended(self.resource) and not is_worth_waiting(evidence):
+        elif is_extended_resource(self.resource) and not is_worth_waiting(evidence):
             yield from self._plugin_rows(evidence)
 
     def _plugin_rows(self, evidence: Evidence) -> Iterator[Row]:
@@ -251,7 +256,7 @@ class ResourceMissing(LacksRoom):
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         outlook = super().outlook(evidence)
-        if self.similar or not is_extended(self.resource):
+        if self.similar or not is_extended_resource(self.resource):
             return outlook
         states_that_may_pass = (ActorState.UNKNOWN, ActorState.NOT_READY, ActorState.PENDING)
         return (

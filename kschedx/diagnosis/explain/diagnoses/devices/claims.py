@@ -12,7 +12,7 @@ from typing import Final, Self
 from kschedx.base.similar import closest_names, nearest_first
 from kschedx.base.words import join_few_names, noun_and_names
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
-from kschedx.diagnosis.explain.diagnoses.scheduler.decision import early_causes, if_tried
+from kschedx.diagnosis.explain.diagnoses.scheduler.decision import early_causes, rows_if_tried
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.outlook import (
     STAYS,
@@ -88,7 +88,7 @@ class DeviceClaimNotCreated(Diagnosis):
             yield Row(Label.FOUND, f"{self.similar} in namespace {evidence.pod.namespace}")
         if self.exists is None:
             yield Row(Label.UNSURE, "whether the template exists: templates were not read")
-        yield from if_tried(evidence, "with the claim")
+        yield from rows_if_tried(evidence, "with the claim")
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         return STAYS if self.exists is False else waiting_outlook("its claim is created")
@@ -198,7 +198,7 @@ class DevicesOutOfReach(Diagnosis):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         # This is empty unless all nodes that the pod may use have this cause.
-        cause_by_node = evidence.only_left(devices.DevicesElsewhere)
+        cause_by_node = evidence.common_causes(devices.DevicesElsewhere)
         cause = next(iter(cause_by_node.values()), None)
         return None if cause is None else cls(cause.claim, cause.where, cause.pods)
 
@@ -218,10 +218,10 @@ class DevicesOutOfReach(Diagnosis):
         return waiting_outlook("the scheduler has freed these devices, which no pod uses")
 
 
-OF_DRIVER: Final = (devices.PoolBlocksAll.code, devices.DeviceNotReady.code)
+DRIVER_CAUSE_CODES: Final = (devices.PoolBlocksAll.code, devices.DeviceNotReady.code)
 """The codes of the causes that lie with the DRA driver, and not with the pod's claim."""
 _TEMPORARY_CAUSE_CODES: Final = (
-    *OF_DRIVER,
+    *DRIVER_CAUSE_CODES,
     devices.DeviceClaimBeingDeleted.code,
     devices.LeftoverClaim.code,
     devices.MappedClaimInUse.code,
@@ -263,7 +263,7 @@ def _unusable_claim_cause(evidence: Evidence) -> devices.DeviceClaimCause | None
     """
     if evidence.attempt.winners:  # the pod fits a node
         return None
-    node_causes = evidence.only_left(devices.DeviceClaimCause).values()
+    node_causes = evidence.common_causes(devices.DeviceClaimCause).values()
     # DevicesElsewhere has a diagnosis of its own, `DevicesOutOfReach`.
     on_nodes = (cause for cause in node_causes if not isinstance(cause, devices.DevicesElsewhere))
     causes = (*early_causes(evidence)[:1], evidence.attempt.error_cause, *on_nodes)

@@ -12,7 +12,7 @@ from typing import Final, Self
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record
 from kschedx.base.words import format_count, inflect, join_few_names
-from kschedx.diagnosis.explain.diagnoses.capacity.device_plugins import missing_plugin
+from kschedx.diagnosis.explain.diagnoses.capacity.device_plugins import missing_plugin_remarks
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waiting_outlook
@@ -49,13 +49,13 @@ class DeviceShortage(Record):
     """The request that the node is furthest from satisfying."""
     node_count: int
     """The number of nodes that the pod could use if they had the devices."""
-    most: int
+    most_devices_per_node: int
     """The largest number of devices of the requested class on any node that the pod could use."""
 
     @classmethod
     def of(cls, evidence: Evidence) -> Self | None:
         """Return the shortage; None unless every node that the pod could use lacks devices."""
-        cause_by_node = evidence.only_left(devices.TooFewDevices)
+        cause_by_node = evidence.common_causes(devices.TooFewDevices)
         if not cause_by_node:
             return None
         node, cause = min(cause_by_node.items(), key=lambda item: _distance_from_fitting(item[1]))
@@ -68,7 +68,7 @@ class DeviceShortage(Record):
     @property
     def groups(self) -> list[DeviceGroup]:
         """The node's devices of the requested class."""
-        return [group for group in self.request.groups if not group.other_class]
+        return [group for group in self.request.groups if not group.is_of_other_class]
 
     @property
     def obstacles(self) -> list[DeviceObstacle]:
@@ -82,12 +82,12 @@ class DeviceShortage(Record):
         return sum(len(group.devices) for group in self.groups)
 
     @property
-    def place(self) -> str:
+    def node_phrase(self) -> str:
         """The words for the node, such as "on n1, the closest node"."""
         return f"on {self.node}" if self.node_count == 1 else f"on {self.node}, the closest node"
 
     @property
-    def kind(self) -> str:
+    def devices_phrase(self) -> str:
         """The requested devices without a number, such as "devices of class gpu.nvidia.com"."""
         return self.request.resource or f"devices of class {self.request.device_class}"
 
@@ -97,7 +97,7 @@ def _distance_from_fitting(cause: devices.TooFewDevices) -> tuple[bool | int, ..
 
     A node whose suitable devices are merely in use sorts before a node that has too few of them.
     """
-    has_too_few = any(_has_too_few_matching(request) for request in cause.lacking)
+    has_too_few = any(_has_too_few_matching(request) for request in cause.unmet_requests)
     return has_too_few, *cause.distance()
 
 
@@ -108,7 +108,7 @@ def _has_too_few_matching(request: RequestFindings) -> bool:
 
 def _most_troubled_request(cause: devices.TooFewDevices) -> RequestFindings | None:
     """Return the device request that best explains a node's rejection; None if none is recorded."""
-    if lacking := cause.lacking:
+    if lacking := cause.unmet_requests:
         return min(lacking, key=lambda request: request.matching_count)
     # Each request could be satisfied on its own, but not together with the others.
     if cause.stopped_at is not None:
@@ -122,12 +122,14 @@ def _most_devices_on_one_node(device_class: str, causes: Iterable[devices.TooFew
     for cause in causes:
         for request in cause.requests:
             if request.device_class == device_class:
-                count = sum(len(group.devices) for group in request.groups if not group.other_class)
+                count = sum(
+                    len(group.devices) for group in request.groups if not group.is_of_other_class
+                )
                 most = max(most, count)
     return most
 
 
-def no_node(evidence: Evidence) -> str:
+def no_node_phrase(evidence: Evidence) -> str:
     """Return the subject for a sentence such as "no node has devices of class X".
 
     Nodes that are excluded for another cause, such as a taint, may have the devices. If there are
@@ -141,7 +143,7 @@ def no_node(evidence: Evidence) -> str:
 def _claim_rows(evidence: Evidence) -> Iterator[Row]:
     """Yield a row on what the pod claims, and another if the search for devices times out."""
     yield Row(Label.NEEDS, device_shortage(evidence).cause.describe_requests())
-    timeouts = list(evidence.only_left(devices.SearchTooLong).values())
+    timeouts = list(evidence.common_causes(devices.SearchTooLong).values())
     if timeouts:
         limit = format_count(timeouts[0].limit_seconds, "second")
         yield Row(Label.WHY, f"the scheduler gives up its search for devices after {limit}")
@@ -180,7 +182,7 @@ class NoDevicesPublished(Diagnosis):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         shortage = DeviceShortage.of(evidence)
-        if shortage is None or shortage.most:
+        if shortage is None or shortage.most_devices_per_node:
             return None
         device_class = shortage.request.device_class
         return cls(device_class, _drivers_of(device_class, evidence.cluster))
@@ -188,13 +190,13 @@ class NoDevicesPublished(Diagnosis):
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         for need in _needed_drivers(evidence):
-            yield from missing_plugin(need, evidence)
+            yield from missing_plugin_remarks(need, evidence)
 
     def reason(self, evidence: Evidence) -> str:
-        return f"{no_node(evidence)} has devices of class {self.device_class}"
+        return f"{no_node_phrase(evidence)} has devices of class {self.device_class}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        cause_by_node = evidence.only_left(devices.TooFewDevices)
+        cause_by_node = evidence.common_causes(devices.TooFewDevices)
         unusable_pools = []
         nodes_with_other_devices = []
         for node, cause in cause_by_node.items():
@@ -202,7 +204,7 @@ class NoDevicesPublished(Diagnosis):
                 # If the class names no driver, the pool of any driver may be the one that matters.
                 if pool.driver in self.drivers or not self.drivers:
                     unusable_pools.append((node, pool))
-            if any(request.groups for request in cause.lacking):
+            if any(request.groups for request in cause.unmet_requests):
                 nodes_with_other_devices.append(node)
 
         if unusable_pools:
@@ -226,7 +228,7 @@ def _needed_drivers(evidence: Evidence) -> Iterator[Need]:
     cluster = evidence.cluster
     empty_nodes_by_driver: dict[str, list[str]] = {}
     for node, cause in evidence.causes.on_nodes(devices.TooFewDevices):
-        for request in cause.lacking:
+        for request in cause.unmet_requests:
             if request.groups:
                 continue  # some driver has published devices on this node
             for driver in _drivers_of(request.device_class, cluster):
@@ -273,7 +275,7 @@ class DevicesInUse(Diagnosis):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         free = f"{self.free or 'none'} of {format_count(self.matching, 'suitable device')}"
-        yield Row(Label.FREE, f"{free} {device_shortage(evidence).place}", is_replayed=True)
+        yield Row(Label.FREE, f"{free} {device_shortage(evidence).node_phrase}", is_replayed=True)
         if self.holders:
             yield Row(Label.USED_BY, join_few_names(self.holders))
         yield from _claim_rows(evidence)
@@ -330,7 +332,7 @@ class UnsuitableDevices(Diagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         shortage = device_shortage(evidence)
-        wanted_devices = shortage.kind
+        wanted_devices = shortage.devices_phrase
         obstacle = main_obstacle(shortage)
         # "The devices are tainted" would be wrong if some of them do suit the request.
         quantifier = "too many" if shortage.request.matching_count else "the"
@@ -342,14 +344,14 @@ class UnsuitableDevices(Diagnosis):
                 return f"the {wanted_devices} need the feature gate {gate}, {gate_state}"
             case NotSelected():
                 return f"the selector of its claim excludes {quantifier} {wanted_devices}"
-            case None if shortage.most < (shortage.request.count or 0):
-                return f"{no_node(evidence)} has {shortage.request.describe_request()}"
+            case None if shortage.most_devices_per_node < (shortage.request.count or 0):
+                return f"{no_node_phrase(evidence)} has {shortage.request.describe_request()}"
         if obstacle is None and shortage.request.missing:
-            return f"{no_node(evidence)} has enough suitable {wanted_devices}"
+            return f"{no_node_phrase(evidence)} has enough suitable {wanted_devices}"
         if shortage.request.missing and not isinstance(obstacle, _COMBINATION_OBSTACLES):
             # The obstacles that remain are a lack of capacity, or of a counter that devices share.
             return f"the {wanted_devices} do not have the capacity that it claims"
-        return f"{no_node(evidence)} has a combination of devices that satisfies its claims"
+        return f"{no_node_phrase(evidence)} has a combination of devices that satisfies its claims"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         shortage = device_shortage(evidence)
@@ -361,7 +363,7 @@ class UnsuitableDevices(Diagnosis):
         affected = f"{count} of them" if count < self.devices else inflect(count, "it", "all")
 
         yield from _claim_rows(evidence)
-        yield _replayed_row(f"{format_count(self.devices, 'such device')} {shortage.place}")
+        yield _replayed_row(f"{format_count(self.devices, 'such device')} {shortage.node_phrase}")
         if isinstance(obstacle, NotSelected):
             verb = inflect(count, "fails", "fail")
             yield Row(Label.FOUND, f'{affected} {verb} "{obstacle.condition}"')

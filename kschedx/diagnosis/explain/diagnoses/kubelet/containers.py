@@ -14,7 +14,7 @@ from typing import Final, Self
 from kschedx.diagnosis.explain.diagnoses.kubelet.placed import (
     PlacedDiagnosis,
     failure_clause,
-    phrase_of,
+    main_error_phrase,
     progress_of,
     reported_row,
     symptom_of,
@@ -27,7 +27,7 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Container, Pod
 from kschedx.model.api.quantity import MEMORY, scheduler_amount
-from kschedx.model.cluster.events import Reported, latest_event
+from kschedx.model.cluster.events import ReportedMessage, latest_event
 from kschedx.model.cluster.health import fault_of
 from kschedx.model.cluster.needs import Need, NeedKind
 from kschedx.model.cluster.start_progress import StartProgress
@@ -40,12 +40,12 @@ from kschedx.model.ecosystem.kubelet import (
     likely_intended_memory,
 )
 from kschedx.model.ecosystem.start_failures import (
-    LASTING,
+    LASTING_ERRORS,
     PULL_ADVICE,
 )
 
 
-def _pull_error(progress: StartProgress) -> Reported | None:
+def _pull_error(progress: StartProgress) -> ReportedMessage | None:
     """Return the failing container's error if it is about the image; otherwise None."""
     error = progress.error
     return error if error and error.reason in IMAGE_ERRORS else None
@@ -75,7 +75,7 @@ class ImageNotPulled(PlacedDiagnosis):
     helps = (
         "Correct the image's name or tag, add a pull secret, or repair the access to the registry."
     )
-    lasting_errors = LASTING | {Meaning.NOT_FOUND}
+    lasting_errors = LASTING_ERRORS | {Meaning.NOT_FOUND}
 
     container: str
     image: str
@@ -91,7 +91,7 @@ class ImageNotPulled(PlacedDiagnosis):
         if error is None or container is None:
             return None
         node = evidence.pod.spec.node_name
-        return cls(node, container.name, container.image, error.reason, phrase_of(error))
+        return cls(node, container.name, container.image, error.reason, main_error_phrase(error))
 
     def node_has_image(self, evidence: Evidence) -> bool:
         """Return whether the node's status lists the image, so that the pull may be needless.
@@ -165,7 +165,7 @@ class WrongPlatform(PlacedDiagnosis):
             # pod has not asked for.
             is_failed_pull = error.reason in ("ErrImagePull", "ImagePullBackOff")
             is_unexplained = is_failed_pull and error.meaning is None
-            if not is_unexplained or node_os != WINDOWS or selects(pod, _OS_LABEL):
+            if not is_unexplained or node_os != WINDOWS or selects_node_label(pod, _OS_LABEL):
                 return None
         architecture = labels.get(_ARCH_LABEL, "")
         return cls(pod.spec.node_name, progress.container.image, node_os, architecture, is_reported)
@@ -179,7 +179,7 @@ class WrongPlatform(PlacedDiagnosis):
             return "its image cannot be pulled, and the node runs Windows"
         if self.os == WINDOWS:
             # A pod that asks for Windows presumably has a Windows image, but for another version.
-            version = "the version of " if selects(evidence.pod, _OS_LABEL) else ""
+            version = "the version of " if selects_node_label(evidence.pod, _OS_LABEL) else ""
             return f"its image does not exist for {version}Windows, which the node runs"
         platform = "/".join(filter(None, (self.os, self.architecture)))
         suffix = f" {platform}" if platform else ""
@@ -190,14 +190,14 @@ class WrongPlatform(PlacedDiagnosis):
             yield Row(Label.NEEDS, f"image {self.image}")
         yield reported_row(evidence)
         key = self.platform_label()
-        if not selects(evidence.pod, key):
+        if not selects_node_label(evidence.pod, key):
             yield Row(Label.WHY, f"the pod does not select {key}, and the scheduler ignores images")
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         return STAYS if self.reported else None
 
 
-def selects(pod: Pod, key: str) -> bool:
+def selects_node_label(pod: Pod, key: str) -> bool:
     """Return whether the pod's nodeSelector or required node affinity uses this label key.
 
     The deprecated form of the key, such as beta.kubernetes.io/os, counts too.
@@ -431,7 +431,7 @@ class InitContainerUnfinished(PlacedDiagnosis):
             yield from time_on_node_rows(progress_of(evidence))
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
-        yield self.need(NeedKind.SERVICE, self.container)
+        yield self.need_on_node(NeedKind.SERVICE, self.container)
 
 
 class ContainerNotCreated(PlacedDiagnosis):

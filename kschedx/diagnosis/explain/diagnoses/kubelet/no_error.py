@@ -25,8 +25,8 @@ from kschedx.diagnosis.explain.meant_values import MeantValue
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.event import Event
 from kschedx.model.api.node import NO_EXECUTE, Node
-from kschedx.model.api.pod import MIRROR
-from kschedx.model.cluster.events import Reported, latest_event
+from kschedx.model.api.pod import MIRROR_POD_ANNOTATION
+from kschedx.model.cluster.events import ReportedMessage, latest_event
 from kschedx.model.cluster.needs import AGENT_SECONDS, Need, NeedKind
 from kschedx.model.cluster.start_progress import StartProgress
 from kschedx.model.cluster.statements import Origin
@@ -59,7 +59,7 @@ class OwnNodeDown(PlacedDiagnosis):
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
         # A kubelet that is not Ready still reports, and this pod may be the network plugin that
         # the node lacks. So blame such a node only if the pod shows no problem of its own.
-        has_own_problem = progress.container is not None or progress.setback is not None
+        has_own_problem = progress.container is not None or progress.setup_failure is not None
         waits_for_ready_node = (
             progress.node_ready == "False"
             and not has_own_problem
@@ -86,7 +86,7 @@ class OwnNodeDown(PlacedDiagnosis):
         if view is not None:
             ready = condition_of(view.node, "Ready")
             if ready and ready.message:
-                reported = Reported.of_condition(view.node, ready)
+                reported = ReportedMessage.of_condition(view.node, ready)
                 yield Row.of(Label.REPORTED, reported.summary(evidence.cluster.calendar))
         elif self.pinned and evidence.cluster.nodes:
             # The template names a node that does not exist, so list nodes with similar names.
@@ -137,17 +137,21 @@ class Starting(PlacedDiagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         # Without the exact time of the snapshot, the pod may have waited longer than it seems.
-        return "it is starting" if progress_of(evidence).exact else "it reports no error so far"
+        return (
+            "it is starting"
+            if progress_of(evidence).is_time_exact
+            else "it reports no error so far"
+        )
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         progress = progress_of(evidence)
-        if progress.exact:
+        if progress.is_time_exact:
             yield from time_on_node_rows(progress)
         else:
             yield Row(
                 Label.UNSURE, "the pod's age is not known: the input does not say when it was saved"
             )
-        if progress.container is None and progress.setback is not None:
+        if progress.container is None and progress.setup_failure is not None:
             yield reported_row(evidence)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
@@ -168,7 +172,7 @@ class NotStarted(PlacedDiagnosis):
         "delete the pod so that its controller recreates it."
     )
 
-    is_open = True
+    names_only_symptom = True
 
     pulling: bool
     sandbox_ready: bool | None
@@ -184,7 +188,7 @@ class NotStarted(PlacedDiagnosis):
         return cls(evidence.pod.spec.node_name, progress.pulling, ready, interrupted)
 
     def reason(self, evidence: Evidence) -> str:
-        if evidence.pod.runs_its_containers:
+        if evidence.pod.all_containers_running:
             # The pod's status contradicts itself.
             statuses = evidence.pod.status.init_container_statuses
             unready = [status.name for status in statuses if not status.ready]
@@ -207,9 +211,9 @@ class NotStarted(PlacedDiagnosis):
         return _WAITS_FOR_IMAGE if self.pulling else None
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
-        has_network = self.sandbox_ready or evidence.pod.runs_its_containers
+        has_network = self.sandbox_ready or evidence.pod.all_containers_running
         if not (self.pulling or has_network or evidence.pod.spec.host_network):
-            yield self.need(NeedKind.NETWORK, "")
+            yield self.need_on_node(NeedKind.NETWORK, "")
 
 
 def _was_interrupted(progress: StartProgress, evidence: Evidence) -> bool:
@@ -241,16 +245,20 @@ class KubeletSilent(PlacedDiagnosis):
 
     @classmethod
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
-        return cls(evidence.pod.spec.node_name) if progress.silent else None
+        return cls(evidence.pod.spec.node_name) if progress.lacks_container_statuses else None
 
     def lacks_status(self, evidence: Evidence) -> bool:
-        return is_export(evidence)
+        return comes_from_manifest(evidence)
 
     def state(self, evidence: Evidence) -> str:
-        return f"is assigned to {self.node}" if is_export(evidence) else super().state(evidence)
+        return (
+            f"is assigned to {self.node}"
+            if comes_from_manifest(evidence)
+            else super().state(evidence)
+        )
 
     def reason(self, evidence: Evidence) -> str:
-        if is_export(evidence):
+        if comes_from_manifest(evidence):
             return "the input has no status for it, so its state is not known"
         return "the kubelet of its node has not picked it up"
 
@@ -258,7 +266,7 @@ class KubeletSilent(PlacedDiagnosis):
         return None
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        if is_export(evidence):
+        if comes_from_manifest(evidence):
             return
         yield from time_on_node_rows(progress_of(evidence))
         node = evidence.cluster.nodes.get(self.node)
@@ -273,7 +281,7 @@ class KubeletSilent(PlacedDiagnosis):
             yield Row(Label.FOUND, sign)
 
 
-def is_export(evidence: Evidence) -> bool:
+def comes_from_manifest(evidence: Evidence) -> bool:
     """Return whether the pod comes from a manifest, which never has a status."""
     metadata = evidence.pod.metadata
     return not (metadata.uid or metadata.creation_timestamp or evidence.pod.status.conditions)
@@ -288,7 +296,7 @@ def why_kubelet_missed_pod(evidence: Evidence) -> str:
     for view in node.pods:
         pod = view.pod
         # Static pods prove nothing: a kubelet starts them without hearing from the API server.
-        if not pod.status.container_statuses or MIRROR in pod.metadata.annotations:
+        if not pod.status.container_statuses or MIRROR_POD_ANNOTATION in pod.metadata.annotations:
             continue
         age = evidence.seconds_since(pod.metadata.creation_timestamp)
         if age is not None and age < progress.seconds:

@@ -17,19 +17,19 @@ from kschedx.diagnosis.explain.leads.waits import finalizer_needs
 from kschedx.diagnosis.explain.reported.placement import is_rejected, rejection_reason
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.node import NO_EXECUTE, Node, Taint
-from kschedx.model.api.pod import MIRROR, Pod
+from kschedx.model.api.pod import MIRROR_POD_ANNOTATION, Pod
 from kschedx.model.cluster.clock import CONTROLLER_SECONDS, format_age
-from kschedx.model.cluster.events import Reported
+from kschedx.model.cluster.events import ReportedMessage
 from kschedx.model.cluster.health import fault_of
 from kschedx.model.cluster.needs import Need
 from kschedx.model.cluster.ownership import is_one_per_node, template_of, template_owner
 from kschedx.model.cluster.placement import tolerates
 from kschedx.model.cluster.statements import Origin
 from kschedx.model.cluster.units import Unit
-from kschedx.model.cluster.workload_progress import on_dead_nodes
+from kschedx.model.cluster.workload_progress import pods_on_dead_nodes
 from kschedx.model.ecosystem.kubelet import OUT_OF
 
-SCHEDULER_CHECKS: Final = (OUT_OF, "NodeAffinity", "NodePorts", "TaintToleration")
+REASONS_SCHEDULER_CHECKS: Final = (OUT_OF, "NodeAffinity", "NodePorts", "TaintToleration")
 """Prefixes of the kubelet's reasons for rejecting a pod that the scheduler would also check.
 
 A rejection for such a reason suggests that the pod has bypassed the scheduler.
@@ -77,7 +77,7 @@ class RejectedByKubelet(Diagnosis):
             unit = Unit.of(self.resource, request, ())
             yield Row(Label.NEEDS, unit.amount(request, needed=True))
         yield _status_row(evidence)
-        if self.named_by_hand and self.error.startswith(SCHEDULER_CHECKS):
+        if self.named_by_hand and self.error.startswith(REASONS_SCHEDULER_CHECKS):
             yield Row(
                 Label.WHY,
                 "its template sets spec.nodeName, which bypasses the scheduler and any autoscaler",
@@ -91,7 +91,7 @@ def _status_row(evidence: Evidence) -> Row:
     """Return the row that quotes the pod's status.reason and status.message."""
     status = evidence.pod.status
     origin = Origin.of(evidence.pod, "status")
-    report = Reported.of(status.reason or "Unknown", status.message, origin)
+    report = ReportedMessage.of(status.reason or "Unknown", status.message, origin)
     return Row.of(Label.REPORTED, report.summary(evidence.cluster.calendar))
 
 
@@ -185,7 +185,7 @@ class OnDeadNode(Diagnosis):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         pod = evidence.pod
-        is_lost = not pod.pending and on_dead_nodes([pod], evidence.snapshot)
+        is_lost = not pod.pending and pods_on_dead_nodes([pod], evidence.snapshot)
         return cls(pod.spec.node_name) if is_lost else None
 
     @property
@@ -244,7 +244,7 @@ class HasANode(Diagnosis):
         if fault := fault_of(evidence.pod, evidence.cluster):
             subject = f"container {fault.container}" if fault.container else "the pod"
             yield Row.of(Label.REPORTED, fault.clause(subject))
-        if MIRROR in evidence.pod.metadata.annotations:
+        if MIRROR_POD_ANNOTATION in evidence.pod.metadata.annotations:
             yield Row(Label.FOUND, "a static pod, which the kubelet runs without the scheduler")
         elif placement is not None and placement.node_known and not placement.drift_unknown:
             # `NoLongerFits` is tried first, so the recheck against the node has found nothing.

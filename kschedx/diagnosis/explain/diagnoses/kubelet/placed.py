@@ -13,19 +13,19 @@ from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.clock import format_duration, format_roughly
-from kschedx.model.cluster.events import Reported, events_of
+from kschedx.model.cluster.events import ReportedMessage, events_of
 from kschedx.model.cluster.needs import Need, NeedKind
 from kschedx.model.cluster.start_progress import StartProgress
 from kschedx.model.cluster.statements import Origin
 from kschedx.model.ecosystem.event_phrases import Meaning
-from kschedx.model.ecosystem.start_failures import LASTING, PULL_ADVICE
+from kschedx.model.ecosystem.start_failures import LASTING_ERRORS, PULL_ADVICE
 
 
 class PlacedDiagnosis(Diagnosis):
     """A reason why a pod that has a node is still Pending."""
 
     fixed_state = "is Pending on {node}"
-    lasting_errors: ClassVar[Set[Meaning | str]] = LASTING
+    lasting_errors: ClassVar[Set[Meaning | str]] = LASTING_ERRORS
     """The errors that will not fix themselves, as the kubelet's reasons or as meanings."""
 
     node: str
@@ -57,7 +57,7 @@ class PlacedDiagnosis(Diagnosis):
         is_lasting = symptom.reason in self.lasting_errors or symptom.meaning in self.lasting_errors
         return STAYS if is_lasting else None
 
-    def need(self, kind: NeedKind, name: str) -> Need:
+    def need_on_node(self, kind: NeedKind, name: str) -> Need:
         """Return a `Need` for something that the pod's node must have, such as a CSI driver."""
         return Need(kind, name, (self.node,))
 
@@ -68,7 +68,7 @@ def progress_of(evidence: Evidence) -> StartProgress:
     return evidence.progress
 
 
-def phrase_of(reported: Reported | None) -> str:
+def main_error_phrase(reported: ReportedMessage | None) -> str:
     """Return the most specific known error phrase in an event or status; empty if there is none."""
     return reported.phrases[0].text if reported is not None and reported.phrases else ""
 
@@ -102,14 +102,14 @@ def time_on_node_rows(progress: StartProgress) -> Iterator[Row]:
     """Yield a row on how long ago the pod got its node, if that is known."""
     if minutes := (progress.seconds or 0) // 60:
         duration = format_duration(minutes * 60)
-        if not progress.exact:
+        if not progress.is_time_exact:
             duration = f"at least {duration}"
         yield Row(Label.FOUND, f"the pod got its node {duration} ago")
-    elif progress.exact and progress.seconds is not None:
+    elif progress.is_time_exact and progress.seconds is not None:
         yield Row(Label.FOUND, "the pod got its node less than a minute ago")
 
 
-def symptom_of(evidence: Evidence) -> Reported:
+def symptom_of(evidence: Evidence) -> ReportedMessage:
     """Return the error of a container, or else the event about the volumes or the sandbox.
 
     Call this only for a pod that has such an error or event.

@@ -14,7 +14,7 @@ from kschedx.base.words import format_count, join_few_names, noun_and_names
 from kschedx.diagnosis.explain.diagnoses.kubelet.placed import (
     PlacedDiagnosis,
     failure_clause,
-    phrase_of,
+    main_error_phrase,
     progress_of,
     reported_row,
     symptom_of,
@@ -23,7 +23,7 @@ from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waiting_outlook
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.claims import bound_volumes, claim_name
-from kschedx.model.cluster.events import Reported
+from kschedx.model.cluster.events import ReportedMessage
 from kschedx.model.cluster.needs import Need, NeedKind
 from kschedx.model.cluster.ownership import is_one_per_node
 from kschedx.model.cluster.start_progress import StartProgress, unmounted_volumes
@@ -37,12 +37,12 @@ from kschedx.model.ecosystem.start_failures import (
 )
 
 
-def _blocking_event(progress: StartProgress, reasons: Collection[str]) -> Reported | None:
+def _blocking_event(progress: StartProgress, reasons: Collection[str]) -> ReportedMessage | None:
     """Return the event that holds the pod up, if it has one of these reasons; otherwise None.
 
     A pod that has only just got its node may fail once or twice, so its events do not count yet.
     """
-    event = progress.setback
+    event = progress.setup_failure
     if event is None or event.reason not in reasons or progress.is_starting_normally:
         return None
     return event
@@ -64,12 +64,14 @@ class VolumeNotMounted(PlacedDiagnosis):
         event = _blocking_event(progress, VOLUME_EVENTS)
         # If a pod lists the same claim under two volume names (`progress.repeated`), the kubelet
         # waits forever. Newer kubelets do that without an event.
-        if event is None and (progress.is_starting_normally or not progress.repeated):
+        if event is None and (progress.is_starting_normally or not progress.repeated_claim):
             return None
-        return cls(evidence.pod.spec.node_name, event.reason if event else "", phrase_of(event))
+        return cls(
+            evidence.pod.spec.node_name, event.reason if event else "", main_error_phrase(event)
+        )
 
     def reason(self, evidence: Evidence) -> str:
-        if repeated := progress_of(evidence).repeated:
+        if repeated := progress_of(evidence).repeated_claim:
             return (
                 f"its volumes {join_few_names(repeated.volumes)} "
                 f"use the same claim {repeated.claim}"
@@ -80,23 +82,23 @@ class VolumeNotMounted(PlacedDiagnosis):
         return failure_clause(f"{subject} cannot be {verb}", evidence)
 
     def origin(self, evidence: Evidence) -> Origin | None:
-        if progress_of(evidence).repeated:
+        if progress_of(evidence).repeated_claim:
             return Origin.of(evidence.pod, "spec.volumes")
         return super().origin(evidence)
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         pod = evidence.pod
         claims = [name for volume in pod.spec.volumes if (name := claim_name(pod, volume))]
-        if claims and not progress_of(evidence).repeated:
+        if claims and not progress_of(evidence).repeated_claim:
             yield Row(Label.NEEDS, noun_and_names("claim", list(dict.fromkeys(claims))))
         if self.event:
             yield reported_row(evidence)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        return STAYS if progress_of(evidence).repeated else super().outlook(evidence)
+        return STAYS if progress_of(evidence).repeated_claim else super().outlook(evidence)
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
-        if progress_of(evidence).repeated:
+        if progress_of(evidence).repeated_claim:
             return  # the pod's spec is at fault, and not a driver
         event = symptom_of(evidence)
         drivers = _csi_drivers(evidence)
@@ -113,7 +115,7 @@ class VolumeNotMounted(PlacedDiagnosis):
             if needs_attachment:
                 yield Need(NeedKind.ATTACHMENT, driver, waited=waited)
             else:
-                yield self.need(NeedKind.MOUNT, driver)
+                yield self.need_on_node(NeedKind.MOUNT, driver)
 
 
 _MAY_BE_DRIVER_FAULTS: Final = (Meaning.UNREACHABLE, Meaning.STALE_MOUNT, None)
@@ -161,7 +163,7 @@ class NoIpAddress(PlacedDiagnosis):
         if event is None or event.meaning is not Meaning.NO_IP_ADDRESS:
             return None
         node_name = evidence.pod.spec.node_name
-        phrase = phrase_of(event)
+        phrase = main_error_phrase(event)
         node = evidence.cluster.nodes.get(node_name)
         are_all_pods_read = evidence.snapshot.complete and evidence.snapshot.only_namespace is None
         has_few_pods = are_all_pods_read and node is not None and len(node.pods) < _FEW_PODS
@@ -182,7 +184,7 @@ class NoIpAddress(PlacedDiagnosis):
         return waiting_outlook("an address is free")
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
-        yield self.need(NeedKind.NETWORK, "")
+        yield self.need_on_node(NeedKind.NETWORK, "")
 
 
 class SandboxNotCreated(PlacedDiagnosis):
@@ -199,7 +201,11 @@ class SandboxNotCreated(PlacedDiagnosis):
     @classmethod
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
         event = _blocking_event(progress, SANDBOX_EVENTS)
-        return cls(evidence.pod.spec.node_name, event.reason, phrase_of(event)) if event else None
+        return (
+            cls(evidence.pod.spec.node_name, event.reason, main_error_phrase(event))
+            if event
+            else None
+        )
 
     def reason(self, evidence: Evidence) -> str:
         if self.event == "FailedPrepareDynamicResources":
@@ -214,19 +220,19 @@ class SandboxNotCreated(PlacedDiagnosis):
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         # A pod on the host's network needs no plugin, and a plugin should not wait for itself.
-        if evidence.pod.spec.host_network or may_be_plugin(evidence):
+        if evidence.pod.spec.host_network or may_be_pod_of_failed_plugin(evidence):
             return
         event = symptom_of(evidence)
         errors = {event.reason, *(phrase.meaning for phrase in event.phrases)}
         # `RUNTIME_ADVICE` lists the errors that the network plugin's pod does not cause.
         if errors.isdisjoint(RUNTIME_ADVICE):
-            yield self.need(NeedKind.NETWORK, failed_plugin(event))
+            yield self.need_on_node(NeedKind.NETWORK, failed_plugin(event))
 
 
 _NETWORK_MEANINGS: Final = (Meaning.NETWORK_FAILED, Meaning.NETWORK_NOT_READY)
 
 
-def failed_plugin(event: Reported) -> str:
+def failed_plugin(event: ReportedMessage) -> str:
     """Return the name of the CNI plugin that has failed, or "" if the event names none."""
     for phrase in event.phrases:
         if phrase.meaning is Meaning.NETWORK_FAILED and phrase.names:
@@ -234,7 +240,7 @@ def failed_plugin(event: Reported) -> str:
     return ""
 
 
-def may_be_plugin(evidence: Evidence) -> bool:
+def may_be_pod_of_failed_plugin(evidence: Evidence) -> bool:
     """Return whether the pod may itself belong to the CNI plugin that fails to set up its network.
 
     The sign is that the pod runs once per node, as in a DaemonSet, and has the plugin's name in

@@ -2,8 +2,8 @@
 
 A *partner* is a pod that the required pod affinity selects. The partner may be Pending too, may not
 exist, or may run where no node can take this pod. `evidence` holds the result of replaying the
-scheduler for the pod, in which `NoPodToBeNear` is the cause on each node that the affinity rules
-out. Each `recognize` returns None unless its diagnosis applies.
+scheduler for the pod, in which `PodAffinityNotMet` is the cause on each node that the affinity
+rules out. Each `recognize` returns None unless its diagnosis applies.
 """
 
 from collections.abc import Iterator
@@ -14,24 +14,24 @@ from kschedx.base.similar import likely_intended_name
 from kschedx.base.words import as_sentence, inflect, join_few_names, join_names
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.neighbours.scope import (
-    alone_on,
-    groups_of,
-    matches,
-    on_all_available,
-    owners,
-    pods_named,
-    selector_of,
+    causes_on_all_available_nodes,
+    describe_selected_labels,
+    distinct_workloads,
+    find_term_selector,
+    look_up_pods,
+    nodes_rejected_only_by,
+    rejection_groups_of,
+    term_selects_pod,
     topology_noun,
-    with_labels,
     workload_rows,
 )
-from kschedx.diagnosis.explain.diagnoses.nodes.labels import correction_of, unmet_labels
+from kschedx.diagnosis.explain.diagnoses.nodes.labels import find_label_correction, unmet_labels
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waiting_outlook
 from kschedx.diagnosis.explain.forecasts.preemption_rows import name_pods
 from kschedx.diagnosis.explain.meant_values import MeantValue
 from kschedx.diagnosis.explain.rejections.funnel_rows import describe_obstacle
-from kschedx.diagnosis.explain.rejections.node_rows import named_or_counted, rows_beside_obstacle
+from kschedx.diagnosis.explain.rejections.node_rows import name_or_count_nodes, rows_beside_obstacle
 from kschedx.diagnosis.explain.remark import Remark, make_remark
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
@@ -42,7 +42,7 @@ from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.printed_commands import kschedx
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.node_selectors import PARTNER_REMEDIES
-from kschedx.replay.engine.causes.neighbours import NoPodToBeNear
+from kschedx.replay.engine.causes.neighbours import PodAffinityNotMet
 from kschedx.replay.engine.causes.room import TooManyPods
 
 
@@ -72,13 +72,16 @@ class PartnerPending(Diagnosis):
         terms = partner.affinity.required
         # A partner that matches its own affinity does not wait: the scheduler lets it go first.
         mutual = bool(terms) and all(
-            matches(term, pod, cluster) and not matches(term, partner, cluster) for term in terms
+            term_selects_pod(term, pod, cluster) and not term_selects_pod(term, partner, cluster)
+            for term in terms
         )
         return cls(cause.topology_key, cause.selector, partners, mutual)
 
     def workloads(self, evidence: Evidence) -> list[str]:
         """Return the workloads of the Pending partners, such as "Deployment cache"."""
-        return owners([evidence.cluster.waiting[key].pod for key in self.partners], evidence)
+        return distinct_workloads(
+            [evidence.cluster.waiting[key].pod for key in self.partners], evidence
+        )
 
     def reason(self, evidence: Evidence) -> str:
         names = self.workloads(evidence)
@@ -101,7 +104,7 @@ class PartnerPending(Diagnosis):
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         cluster = evidence.cluster
-        if not evidence.causes.on_nodes(NoPodToBeNear):
+        if not evidence.causes.on_nodes(PodAffinityNotMet):
             return
         if waiting := cluster.waiting_partners(evidence.attempt.pod):
             yield make_remark(
@@ -149,14 +152,14 @@ class NoPartner(Diagnosis):
             )
         else:
             yield _needs_row(self.topology_key, self.selector, evidence)
-        if typo := misspelling(evidence):
+        if typo := find_affinity_typo(evidence):
             yield Row(Label.FOUND, f"a pod that matches with {typo.right} instead of {typo.wrong}")
-        elif partner_key := in_other_namespace(evidence):
-            owner = evidence.workload_of(pods_named([partner_key], evidence)[0])
+        elif partner_key := partner_in_other_namespace(evidence):
+            owner = evidence.workload_of(look_up_pods([partner_key], evidence)[0])
             yield Row(Label.FOUND, f"{owner}, which has these labels in another namespace")
 
     def meant_values(self, evidence: Evidence) -> Iterator[MeantValue]:
-        if typo := misspelling(evidence):
+        if typo := find_affinity_typo(evidence):
             yield typo
 
 
@@ -169,24 +172,24 @@ def _needs_row(topology_key: str, selector: str, evidence: Evidence) -> Row:
 
 def _describe_own_selector(selector: str, evidence: Evidence) -> str:
     """Put the selector of one of the pod's affinity terms into words, such as "with app=db"."""
-    return with_labels(selector_of(selector, evidence.attempt.pod))
+    return describe_selected_labels(find_term_selector(selector, evidence.attempt.pod))
 
 
-def unmatched_affinity(evidence: Evidence) -> NoPodToBeNear | None:
+def unmatched_affinity(evidence: Evidence) -> PodAffinityNotMet | None:
     """Return the cause on a node if the pod's affinity matches no pod anywhere; otherwise None."""
-    groups = evidence.left
+    groups = evidence.remaining_groups
     if not groups or groups[0].stage.permanent:
         return None  # the pod fits a node, or causes such as labels and taints exclude all nodes
-    if not evidence.causes.examples(NoPodToBeNear):
+    if not evidence.causes.examples(PodAffinityNotMet):
         return None
     for group in groups:
         for cause in evidence.causes.by_node[group.nodes[0]]:
-            if isinstance(cause, NoPodToBeNear) and not cause.elsewhere:
+            if isinstance(cause, PodAffinityNotMet) and not cause.elsewhere:
                 return cause
     return None
 
 
-def in_other_namespace(evidence: Evidence) -> str:
+def partner_in_other_namespace(evidence: Evidence) -> str:
     """Return a pod that has the labels that the affinity selects, but is in the wrong namespace.
 
     The result is "namespace/name", or "" if there is no such pod. Only the first term is checked.
@@ -195,12 +198,14 @@ def in_other_namespace(evidence: Evidence) -> str:
     cluster = evidence.cluster
     for node in cluster.nodes.values():
         for pod in node.select(term.selector):
-            if not matches(term, pod, cluster):  # the labels match, so the namespace does not
+            if not term_selects_pod(
+                term, pod, cluster
+            ):  # the labels match, so the namespace does not
                 return pod.key
     return ""
 
 
-def misspelling(evidence: Evidence) -> MeantValue | None:
+def find_affinity_typo(evidence: Evidence) -> MeantValue | None:
     """Return the correction of a label or namespace with which the affinity would find a partner.
 
     Return None if no single correction has that effect.
@@ -241,7 +246,7 @@ def _possible_typos(pod: Pod, cluster: ClusterView) -> list[tuple[str, str, str]
         pods_in_scope = [placed for placed in placed_pods if placed.namespace in term_namespaces]
         # Against no labels at all, every requirement that asks for a label is unmet.
         for requirement in unmet_labels(term.label_selector, {}):
-            correction = correction_of(requirement, pods_in_scope)
+            correction = find_label_correction(requirement, pods_in_scope)
             if correction is None:
                 continue
             if correction.value:
@@ -276,8 +281,10 @@ class PartnerMisplaced(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        rejected_only_by_affinity = alone_on(NoPodToBeNear, evidence)
-        causes = rejected_only_by_affinity or on_all_available(NoPodToBeNear, evidence)
+        rejected_only_by_affinity = nodes_rejected_only_by(PodAffinityNotMet, evidence)
+        causes = rejected_only_by_affinity or causes_on_all_available_nodes(
+            PodAffinityNotMet, evidence
+        )
         cause = next(iter(causes.values()), None)
         if cause is None:
             return None
@@ -300,12 +307,12 @@ class PartnerMisplaced(Diagnosis):
             partners=tuple(partner.key for partner in partners),
             nodes=allowed_nodes,
             otherwise=tuple(rejected_only_by_affinity),
-            remedy=tuple(map(as_sentence, known_advice(partners[0]))),
+            remedy=tuple(map(as_sentence, advice_for_known_partner(partners[0]))),
             lacks_addresses=_node_without_addresses(evidence),
         )
 
     def reason(self, evidence: Evidence) -> str:
-        obstacle = describe_obstacle(groups_of(self.nodes, evidence), evidence)
+        obstacle = describe_obstacle(rejection_groups_of(self.nodes, evidence), evidence)
         if self.topology_key == HOSTNAME:
             return (
                 f"its pod affinity ties it to {join_few_names(self.nodes, 'or')}, "
@@ -320,7 +327,7 @@ class PartnerMisplaced(Diagnosis):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         yield _needs_row(self.topology_key, self.selector, evidence)
-        partners = pods_named(self.partners, evidence)
+        partners = look_up_pods(self.partners, evidence)
         first = partners[0]
         if len(partners) == 1 and workload_kind(first.metadata.controller).has_ordinals:
             # A name such as db-0 has no hash and says which replica it is, so it is worth showing.
@@ -329,7 +336,7 @@ class PartnerMisplaced(Diagnosis):
             yield from workload_rows(partners, evidence, self.topology_key)
         yield from rows_beside_obstacle(self.nodes, evidence)
         if self.otherwise:
-            nodes = named_or_counted(self.otherwise, evidence)
+            nodes = name_or_count_nodes(self.otherwise, evidence)
             yield Row(Label.NODES, f"{nodes} could take it without that rule", is_replayed=True)
 
     @classmethod
@@ -340,9 +347,9 @@ class PartnerMisplaced(Diagnosis):
         """
         pod = evidence.attempt.pod
         cluster = evidence.cluster
-        if not evidence.causes.on_nodes(NoPodToBeNear):
+        if not evidence.causes.on_nodes(PodAffinityNotMet):
             return
-        if not all(matches(term, pod, cluster) for term in pod.affinity.required):
+        if not all(term_selects_pod(term, pod, cluster) for term in pod.affinity.required):
             return
         partners = placed_partners(pod, cluster)
         if not partners:
@@ -365,14 +372,14 @@ def _node_without_addresses(evidence: Evidence) -> str:
 
     Raising maxPods would not help on such a node. Return "" if there is none.
     """
-    for name in alone_on(TooManyPods, evidence):
+    for name in nodes_rejected_only_by(TooManyPods, evidence):
         node = evidence.cluster.nodes[name]
         if not has_addresses_for(len(node.pods) + 1, node):
             return node.name
     return ""
 
 
-def known_advice(partner: PodView) -> tuple[str, ...]:
+def advice_for_known_partner(partner: PodView) -> tuple[str, ...]:
     """Return (action, cause, note) if a known product, such as Tekton, made the partner; or ()."""
     labels = partner.labels.items()
     return next((advice for label, advice in PARTNER_REMEDIES.items() if label in labels), ())
@@ -389,6 +396,6 @@ def placed_partners(pod: PodView, cluster: ClusterView) -> list[PodView]:
     partners = []
     for node in cluster.nodes.values():
         for candidate in node.select(terms[0].selector):
-            if all(matches(term, candidate, cluster) for term in terms):
+            if all(term_selects_pod(term, candidate, cluster) for term in terms):
                 partners.append(candidate)
     return partners

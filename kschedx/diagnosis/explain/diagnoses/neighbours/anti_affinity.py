@@ -2,8 +2,8 @@
 
 A typical case is a Deployment with four replicas, three nodes, and an anti-affinity that allows one
 replica per node. `evidence` holds the result of replaying the scheduler for the pod, with a cause
-for each node: `PodToBeApartFrom` for the pod's own anti-affinity, `RepelledByPod` for that of a
-running pod, or `HostPortTaken`. A *sibling* is a pod of the same workload.
+for each node: `PodAntiAffinityConflict` for the pod's own anti-affinity, `RepelledByPod` for that
+of a running pod, or `HostPortTaken`. A *sibling* is a pod of the same workload.
 
 Each `recognize` returns None unless its diagnosis applies. `reason` is the clause for the headline,
 and `shared_reason` is a more general one, by which the list of all Pending pods groups its pods.
@@ -21,20 +21,20 @@ from kschedx.base.words import (
 )
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.neighbours.scope import (
-    avoided,
-    every,
-    is_bare,
+    causes_on_all_available_nodes,
+    describe_avoided_pods,
+    describe_location,
+    describe_selected_labels,
+    describe_usable_domains,
+    distinct_workloads,
+    find_term_selector,
+    host_port_origin_clause,
+    is_bare_pod,
     is_sibling,
-    location,
-    matches,
+    look_up_pods,
     node_of,
-    on_all_available,
-    owners,
-    pods_named,
-    selector_of,
-    source_of_ports,
+    term_selects_pod,
     topology_noun,
-    with_labels,
     workload_rows,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
@@ -46,7 +46,7 @@ from kschedx.model.cluster.ownership import is_one_per_node
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.service_pods import service_of
-from kschedx.replay.engine.causes.neighbours import PodToBeApartFrom, RepelledByPod
+from kschedx.replay.engine.causes.neighbours import PodAntiAffinityConflict, RepelledByPod
 from kschedx.replay.engine.causes.room import HostPortTaken
 
 
@@ -63,9 +63,9 @@ class MoreReplicasThanDomains(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        causes = on_all_available(PodToBeApartFrom, evidence).values()
+        causes = causes_on_all_available_nodes(PodAntiAffinityConflict, evidence).values()
         topology_keys = {cause.topology_key for cause in causes}
-        pods = pods_named((cause.pod for cause in causes), evidence)
+        pods = look_up_pods((cause.pod for cause in causes), evidence)
         if len(topology_keys) != 1 or not all(is_sibling(pod, evidence) for pod in pods):
             return None
         selectors = {cause.selector for cause in causes}
@@ -75,7 +75,7 @@ class MoreReplicasThanDomains(Diagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         domain = topology_noun(self.topology_key)
-        every_domain = every(evidence, self.topology_key)
+        every_domain = describe_usable_domains(evidence, self.topology_key)
         return f"its anti-affinity allows one replica per {domain}, and {every_domain} has one"
 
     def shared_reason(self, evidence: Evidence) -> str:
@@ -86,7 +86,7 @@ class MoreReplicasThanDomains(Diagnosis):
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         noun = topology_noun(self.topology_key)
         owner = evidence.template_owner
-        pods = pods_named(self.pods, evidence)
+        pods = look_up_pods(self.pods, evidence)
         if owner is None or owner.one_per_node or owner.replicas <= len(pods):
             # The number of replicas is unknown or does not explain the shortage, so do not cite it.
             yield Row(Label.NEEDS, f"a {noun} without another of its pods (anti-affinity)")
@@ -106,7 +106,7 @@ def _avoids_stable_revision(selector_text: str, evidence: Evidence) -> bool:
 
     That selector is recognized by its first key, which is the label with the revision's hash.
     """
-    selector = selector_of(selector_text, evidence.attempt.pod)
+    selector = find_term_selector(selector_text, evidence.attempt.pod)
     keys = sorted(dict(selector.exact))
     keys += [requirement.key for requirement in selector.requirements or ()]
     return bool(keys) and keys[0] == ROLLOUT_HASH_LABEL
@@ -132,15 +132,22 @@ class KeptApart(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        causes = list(on_all_available(PodToBeApartFrom, evidence, also=RepelledByPod).values())
+        causes = list(
+            causes_on_all_available_nodes(
+                PodAntiAffinityConflict, evidence, also=RepelledByPod
+            ).values()
+        )
         if not causes:
             return None
-        pods = pods_named((cause.pod for cause in causes), evidence)
-        other_workloads = owners([pod for pod in pods if not is_sibling(pod, evidence)], evidence)
+        pods = look_up_pods((cause.pod for cause in causes), evidence)
+        other_workloads = distinct_workloads(
+            [pod for pod in pods if not is_sibling(pod, evidence)], evidence
+        )
         pending_pod = evidence.attempt.pod
         first = causes[0]
         matches_itself = any(
-            str(term.selector) == first.selector and matches(term, pending_pod, evidence.cluster)
+            str(term.selector) == first.selector
+            and term_selects_pod(term, pending_pod, evidence.cluster)
             for term in pending_pod.affinity.required_anti
         )
         pod_keys = tuple(pod.key for pod in pods)
@@ -148,39 +155,43 @@ class KeptApart(Diagnosis):
             first.topology_key, first.selector, pod_keys, tuple(other_workloads), matches_itself
         )
 
-    def too_wide(self, evidence: Evidence) -> bool:
+    def is_selector_too_wide(self, evidence: Evidence) -> bool:
         """Return whether the selector matches one other workload besides the pod's own replicas.
 
         The selector was then probably meant for the pod's own replicas only.
         """
         has_controller = evidence.pod.metadata.controller is not None
-        pods = pods_named(self.pods, evidence)
+        pods = look_up_pods(self.pods, evidence)
         foreign_pods = [
-            pod for pod in pods if not (is_sibling(pod, evidence) or is_bare(pod, evidence))
+            pod for pod in pods if not (is_sibling(pod, evidence) or is_bare_pod(pod, evidence))
         ]
-        return self.matches_itself and has_controller and len(owners(foreign_pods, evidence)) == 1
+        return (
+            self.matches_itself
+            and has_controller
+            and len(distinct_workloads(foreign_pods, evidence)) == 1
+        )
 
     def _describe_avoided_pods(self, evidence: Evidence) -> str:
-        return avoided(selector_of(self.selector, evidence.attempt.pod))
+        return describe_avoided_pods(find_term_selector(self.selector, evidence.attempt.pod))
 
     def _rejecting_terms(self, evidence: Evidence) -> list[tuple[str, str]]:
         """Return the topology key and the selector of each term that rejects a node."""
-        causes = evidence.funnel.causes(PodToBeApartFrom).values()
+        causes = evidence.funnel.causes(PodAntiAffinityConflict).values()
         return list(dict.fromkeys((cause.topology_key, cause.selector) for cause in causes))
 
     def reason(self, evidence: Evidence) -> str:
-        every_node = every(evidence)
-        if evidence.funnel.causes(RepelledByPod, evidence.funnel.left):
+        every_node = describe_usable_domains(evidence)
+        if evidence.funnel.causes(RepelledByPod, evidence.funnel.remaining_groups):
             return f"its own anti-affinity or that of other pods excludes {every_node}"
         if _avoids_stable_revision(self.selector, evidence):
             return f"its antiAffinity avoids the stable pods, and {every_node} has one"
-        if self.too_wide(evidence):
+        if self.is_selector_too_wide(evidence):
             return (
                 f"its anti-affinity also matches {self.workloads[0]}, and so excludes {every_node}"
             )
         if len(self._rejecting_terms(evidence)) > 1:
             return f"its anti-affinity rules together exclude {every_node}"
-        every_domain = every(evidence, self.topology_key)
+        every_domain = describe_usable_domains(evidence, self.topology_key)
         return (
             f"its anti-affinity to {self._describe_avoided_pods(evidence)} excludes {every_domain}"
         )
@@ -190,11 +201,11 @@ class KeptApart(Diagnosis):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         for key, selector in self._rejecting_terms(evidence):
-            labels = with_labels(selector_of(selector, evidence.attempt.pod))
+            labels = describe_selected_labels(find_term_selector(selector, evidence.attempt.pod))
             yield Row(
                 Label.NEEDS, f"a {topology_noun(key)} that has no pod {labels} (anti-affinity)"
             )
-        yield from workload_rows(pods_named(self.pods, evidence), evidence, self.topology_key)
+        yield from workload_rows(look_up_pods(self.pods, evidence), evidence, self.topology_key)
 
 
 class Repelled(Diagnosis):
@@ -214,7 +225,7 @@ class Repelled(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        causes = list(on_all_available(RepelledByPod, evidence).values())
+        causes = list(causes_on_all_available_nodes(RepelledByPod, evidence).values())
         if not causes:
             return None
         pods = tuple(dict.fromkeys(cause.pod for cause in causes))
@@ -222,26 +233,27 @@ class Repelled(Diagnosis):
 
     def _selector(self, evidence: Evidence) -> Selector:
         """Return the label selector of the running pod's anti-affinity term."""
-        return selector_of(self.selector, evidence.cluster.find(self.pods[0]))
+        return find_term_selector(self.selector, evidence.cluster.find(self.pods[0]))
 
     def reason(self, evidence: Evidence) -> str:
-        pods = pods_named(self.pods, evidence)
-        workloads = owners(pods, evidence)
+        pods = look_up_pods(self.pods, evidence)
+        workloads = distinct_workloads(pods, evidence)
         if all(is_sibling(pod, evidence) for pod in pods):
             rule_owner = "running replicas"
         elif len(workloads) == 1:
             rule_owner = workloads[0]
         else:
             rule_owner = "running pods"
-        return f"the anti-affinity of {rule_owner} keeps it off {every(evidence)}"
+        return f"the anti-affinity of {rule_owner} keeps it off {describe_usable_domains(evidence)}"
 
     def shared_reason(self, evidence: Evidence) -> str:
-        return f"running pods have an anti-affinity to {avoided(self._selector(evidence))}"
+        avoided = describe_avoided_pods(self._selector(evidence))
+        return f"running pods have an anti-affinity to {avoided}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        pods = pods_named(self.pods, evidence)
+        pods = look_up_pods(self.pods, evidence)
         domain = topology_noun(self.topology_key)
-        labels = with_labels(self._selector(evidence))
+        labels = describe_selected_labels(self._selector(evidence))
         yield Row(Label.NEEDS, f"a {domain} where no pod has an anti-affinity to pods {labels}")
         yield from workload_rows(pods, evidence, self.topology_key)
         if all(is_sibling(pod, evidence) for pod in pods):
@@ -267,7 +279,7 @@ def _remark_on_other_namespace(
     if running_pod is None:
         return
     for term in running_pod.affinity.required_anti:
-        if term.topology_key != cause.topology_key or not matches(term, pod, cluster):
+        if term.topology_key != cause.topology_key or not term_selects_pod(term, pod, cluster):
             continue
         selector = str(term.namespace_selector)
         if pod.namespace in term.namespaces:
@@ -306,14 +318,14 @@ class HostPortInUse(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        causes = on_all_available(HostPortTaken, evidence).values()
+        causes = causes_on_all_available_nodes(HostPortTaken, evidence).values()
         if not causes:
             return None
-        pods = pods_named((cause.holder for cause in causes), evidence)
+        pods = look_up_pods((cause.holder for cause in causes), evidence)
         return cls(
             ports=tuple(sorted({cause.port for cause in causes})),
             holders=tuple(pod.key for pod in pods),
-            workloads=tuple(owners(pods, evidence)),
+            workloads=tuple(distinct_workloads(pods, evidence)),
             own_replicas=all(is_sibling(pod, evidence) for pod in pods),
         )
 
@@ -321,17 +333,17 @@ class HostPortInUse(Diagnosis):
     def _port_phrase(self) -> str:
         return f"host port {join_few_names([str(port) for port in self.ports], 'or')}"
 
-    def service(self, evidence: Evidence) -> str:
+    def holding_service(self, evidence: Evidence) -> str:
         """Return the Service for which k3s generated all pods that hold the port; empty if none.
 
         k3s implements a LoadBalancer Service with pods that use the Service's ports as host ports.
         """
-        services = set(map(service_of, pods_named(self.holders, evidence)))
+        services = set(map(service_of, look_up_pods(self.holders, evidence)))
         return services.pop() if len(services) == 1 else ""
 
     def _holder_name(self, evidence: Evidence) -> str:
         """Return the name of the Service, or else of the first workload, that holds the port."""
-        service = self.service(evidence)
+        service = self.holding_service(evidence)
         return f"Service {evidence.name(service)}" if service else self.workloads[0]
 
     def reason(self, evidence: Evidence) -> str:
@@ -345,7 +357,7 @@ class HostPortInUse(Diagnosis):
             subject_and_verb = "other pods hold"
         nodes = list(evidence.funnel.causes(HostPortTaken))
         # A pod of a DaemonSet can use only one node, so name that node.
-        place = nodes[0] if is_one_per_node(evidence.pod) else every(evidence)
+        place = nodes[0] if is_one_per_node(evidence.pod) else describe_usable_domains(evidence)
         return f"{subject_and_verb} its {self._port_phrase} on {place}"
 
     def shared_reason(self, evidence: Evidence) -> str:
@@ -363,17 +375,17 @@ class HostPortInUse(Diagnosis):
 
     def _is_held_by_bare_pod(self, evidence: Evidence) -> bool:
         """Return whether the pods that hold the port belong to no workload and to no Service."""
-        if self.service(evidence):
+        if self.holding_service(evidence):
             return False
-        return all(is_bare(pod, evidence) for pod in pods_named(self.holders, evidence))
+        return all(is_bare_pod(pod, evidence) for pod in look_up_pods(self.holders, evidence))
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         causes = evidence.funnel.causes(HostPortTaken).values()
         ports = join_few_names(sorted({cause.describe_port() for cause in causes}))
-        yield Row(Label.NEEDS, f"{ports}{source_of_ports(evidence)}")
-        pods = pods_named(self.holders, evidence)
-        if self.service(evidence):
-            where = location(map(node_of, pods), evidence)
+        yield Row(Label.NEEDS, f"{ports}{host_port_origin_clause(evidence)}")
+        pods = look_up_pods(self.holders, evidence)
+        if self.holding_service(evidence):
+            where = describe_location(map(node_of, pods), evidence)
             text = f"the pods that k3s generates for {self._holder_name(evidence)}, {where}"
             yield Row(Label.FOUND, text)
         else:

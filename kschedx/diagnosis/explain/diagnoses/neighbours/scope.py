@@ -16,7 +16,7 @@ from kschedx.base.words import format_count, inflect, noun_and_names
 from kschedx.diagnosis.explain.diagnoses.nodes.state import unavailable_nodes
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.rejections.funnel import FunnelStage, RejectionGroup, only_nodes
-from kschedx.diagnosis.explain.rejections.node_rows import named_or_counted
+from kschedx.diagnosis.explain.rejections.node_rows import name_or_count_nodes
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.selectors import DOES_NOT_EXIST, EXISTS, IN, NOTHING, Selector
@@ -36,7 +36,7 @@ _MAX_NAMED_NODES: Final = 2
 """With more nodes, a phrase for all of the pod's nodes gives their number and not their names."""
 
 
-def on_all_available(
+def causes_on_all_available_nodes(
     kind: type[C], evidence: Evidence, also: type[Cause] | None = None
 ) -> dict[str, C]:
     """Return each node's cause of type `kind`, if that is why no available node takes the pod.
@@ -47,7 +47,9 @@ def on_all_available(
     It is also empty if the pod would fit a cordoned or unhealthy node. That node's state is then
     the better explanation.
     """
-    available = [group for group in evidence.left if group.stage is not FunnelStage.STATE]
+    available = [
+        group for group in evidence.remaining_groups if group.stage is not FunnelStage.STATE
+    ]
     accepted_kinds = (kind, also or kind)
     if not available or not all(isinstance(group.cause, accepted_kinds) for group in available):
         return {}
@@ -56,15 +58,20 @@ def on_all_available(
     return evidence.funnel.causes(kind, available)
 
 
-def every(evidence: Evidence, topology_key: str = HOSTNAME) -> str:
+def describe_usable_domains(evidence: Evidence, topology_key: str = HOSTNAME) -> str:
     """Return a phrase for all the nodes or zones that the pod may use.
 
     Examples are "every node", "the only available node" and "every zone that it may use".
     """
     funnel = evidence.funnel
     noun = topology_noun(topology_key)
-    unavailable = [group for group in funnel.left if group.stage is FunnelStage.STATE]
-    nodes = [node for group in funnel.left if group not in unavailable for node in group.nodes]
+    unavailable = [group for group in funnel.remaining_groups if group.stage is FunnelStage.STATE]
+    nodes = [
+        node
+        for group in funnel.remaining_groups
+        if group not in unavailable
+        for node in group.nodes
+    ]
     domains = {evidence.cluster.nodes[node].labels.get(topology_key, node) for node in nodes}
     quantifier = inflect(len(domains), "the only", "every")
     if unavailable or funnel.unavailable:
@@ -81,7 +88,7 @@ def topology_noun(topology_key: str) -> str:
     return f"{topology_key} domain" if word == topology_key else word
 
 
-def alone_on(kind: type[C], evidence: Evidence) -> dict[str, C]:
+def nodes_rejected_only_by(kind: type[C], evidence: Evidence) -> dict[str, C]:
     """Return the nodes whose only causes are of type `kind`, each with its cause.
 
     The pod would fit these nodes without that one rule. The result is empty if it fits any node.
@@ -97,12 +104,12 @@ def alone_on(kind: type[C], evidence: Evidence) -> dict[str, C]:
     return {node: cause for node, cause in evidence.funnel.causes(kind).items() if node in nodes}
 
 
-def groups_of(nodes: Iterable[str], evidence: Evidence) -> list[RejectionGroup]:
+def rejection_groups_of(nodes: Iterable[str], evidence: Evidence) -> list[RejectionGroup]:
     """Return these nodes, grouped by the main cause for which each rejects the pod."""
     return only_nodes(evidence.funnel.groups, nodes)
 
 
-def pods_named(keys: Iterable[str], evidence: Evidence) -> list[Pod]:
+def look_up_pods(keys: Iterable[str], evidence: Evidence) -> list[Pod]:
     """Look up pods by "namespace/name". Duplicates and unknown pods are skipped."""
     views = map(evidence.cluster.find, dict.fromkeys(keys))
     return [view.pod for view in views if view is not None]
@@ -119,17 +126,19 @@ def is_sibling(other: Pod, evidence: Evidence) -> bool:
     return (ours.kind, ours.name) == (theirs.kind, theirs.name)
 
 
-def is_bare(pod: Pod, evidence: Evidence) -> bool:
+def is_bare_pod(pod: Pod, evidence: Evidence) -> bool:
     """Return whether a pod belongs to no workload, as a static pod does."""
     return workload_kind_and_name(pod, evidence.snapshot)[0] == BARE_POD
 
 
-def owners(pods: Sequence[Pod], evidence: Evidence) -> list[str]:
+def distinct_workloads(pods: Sequence[Pod], evidence: Evidence) -> list[str]:
     """Return the distinct workloads of these pods, such as "Deployment web" or "pod NAME"."""
     return list(dict.fromkeys(map(evidence.workload_of, pods)))
 
 
-def location(nodes: Iterable[str], evidence: Evidence, topology_key: str = HOSTNAME) -> str:
+def describe_location(
+    nodes: Iterable[str], evidence: Evidence, topology_key: str = HOSTNAME
+) -> str:
     """Say where these nodes are: "on n1 and n2", "on each of the 6 nodes" or "in zones a and b"."""
     names = sorted(set(nodes))
     funnel = evidence.funnel
@@ -144,7 +153,7 @@ def location(nodes: Iterable[str], evidence: Evidence, topology_key: str = HOSTN
     is_many = len(names) > _MAX_NAMED_NODES
     if is_many and set(names) == {*funnel.remaining_nodes, *funnel.unavailable}:
         return f"on each of the {len(names)} nodes{evidence.node_scope_text}"
-    return f"on {named_or_counted(names, evidence)}"
+    return f"on {name_or_count_nodes(names, evidence)}"
 
 
 def workload_rows(
@@ -159,7 +168,7 @@ def workload_rows(
         nodes_by_workload.setdefault(evidence.workload_of(pod), []).append(node_of(pod))
     workloads = sorted(nodes_by_workload, key=lambda workload: -len(nodes_by_workload[workload]))
     for workload in workloads[:_MAX_WORKLOAD_ROWS]:
-        place = location(nodes_by_workload[workload], evidence, topology_key)
+        place = describe_location(nodes_by_workload[workload], evidence, topology_key)
         yield Row(Label.FOUND, f"{workload} {place}")
     if rest := workloads[_MAX_WORKLOAD_ROWS:]:
         yield Row(Label.FOUND, f"pods of {format_count(len(rest), 'more workload')}")
@@ -170,12 +179,12 @@ def node_of(pod: Pod) -> str:
     return pod.spec.node_name or pod.status.nominated_node_name
 
 
-def matches(term: AffinityTerm, pod: PodView, cluster: ClusterView) -> bool:
+def term_selects_pod(term: AffinityTerm, pod: PodView, cluster: ClusterView) -> bool:
     """Return whether an affinity term selects the pod."""
     return term.matches(pod.namespace, pod.labels, cluster.namespace_labels(pod.namespace))
 
 
-def selector_of(text: str, pod: PodView | None) -> Selector:
+def find_term_selector(text: str, pod: PodView | None) -> Selector:
     """Find the selector that prints as `text` among the pod's required (anti-)affinity terms.
 
     A cause keeps only the text of its selector. If the pod is None or has no such term, return the
@@ -189,7 +198,7 @@ _PRESENCE_WORDS: Final = {EXISTS: "the label", DOES_NOT_EXIST: "no label"}
 """The words before a label's key, for the operators that ask only whether the label is there."""
 
 
-def with_labels(selector: Selector) -> str:
+def describe_selected_labels(selector: Selector) -> str:
     """Describe the labels that a selector asks for, such as "with app=web, tier=a or b"."""
     if selector.empty:
         return "with any labels"
@@ -209,7 +218,7 @@ def with_labels(selector: Selector) -> str:
     return f"with {', '.join(parts) or selector}"
 
 
-def avoided(selector: Selector) -> str:
+def describe_avoided_pods(selector: Selector) -> str:
     """Describe the pods that an anti-affinity matches: "app=web", or "pods with the label app".
 
     The selector's own syntax is used, unless it is empty or has Exists or DoesNotExist in it.
@@ -217,11 +226,11 @@ def avoided(selector: Selector) -> str:
     if selector.empty or any(
         rule.operator in _PRESENCE_WORDS for rule in selector.requirements or ()
     ):
-        return f"pods {with_labels(selector)}"
+        return f"pods {describe_selected_labels(selector)}"
     return str(selector)
 
 
-def source_of_ports(evidence: Evidence) -> str:
+def host_port_origin_clause(evidence: Evidence) -> str:
     """Return a clause on why the pod has host ports that its author may not expect; or "".
 
     The clause begins with a comma, and follows the list of the ports.

@@ -24,9 +24,9 @@ from kschedx.base.words import (
 )
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.neighbours.scope import (
-    alone_on,
-    groups_of,
     is_sibling,
+    nodes_rejected_only_by,
+    rejection_groups_of,
     topology_noun,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
@@ -35,17 +35,17 @@ from kschedx.diagnosis.explain.rejections.blockers import is_cordon, is_cordon_t
 from kschedx.diagnosis.explain.rejections.funnel import FunnelStage, RejectionGroup
 from kschedx.diagnosis.explain.rejections.funnel_rows import cordon_clause, describe_obstacle
 from kschedx.diagnosis.explain.rejections.node_rows import (
-    named_or_counted,
+    name_or_count_nodes,
     rejection_rows,
     rows_beside_obstacle,
 )
-from kschedx.diagnosis.explain.remark import Causes, Remark, make_remark
+from kschedx.diagnosis.explain.remark import CauseIndex, Remark, make_remark
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.node import UNSCHEDULABLE
 from kschedx.model.api.pod import Pod, TopologySpreadConstraint
-from kschedx.model.api.selectors import parse
+from kschedx.model.api.selectors import parse_label_selector
 from kschedx.model.cluster.ownership import revision_label_of
-from kschedx.model.cluster.placement import HOSTNAME, is_hard
+from kschedx.model.cluster.placement import HOSTNAME, is_hard_spread
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.node_selectors import RENAMED_LABELS
@@ -74,7 +74,7 @@ class TopologyLabelMissing(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        groups = evidence.left
+        groups = evidence.remaining_groups
         if not groups:
             return None
         if groups[0].stage is FunnelStage.TAINTS:
@@ -88,36 +88,36 @@ class TopologyLabelMissing(Diagnosis):
                 return cls(cause.topology_key, rule)
         return None
 
-    def nowhere(self, evidence: Evidence) -> bool:
+    def is_on_no_node(self, evidence: Evidence) -> bool:
         """Return whether no node in the whole cluster has the label."""
         return not any(self.topology_key in n.labels for n in evidence.cluster.nodes.values())
 
     def reason(self, evidence: Evidence) -> str:
-        restriction = "" if self.nowhere(evidence) else " that it may use"
+        restriction = "" if self.is_on_no_node(evidence) else " that it may use"
         return (
             f"no node{restriction} has the label {self.topology_key}, which its {self.rule} needs"
         )
 
-    def meant(self, evidence: Evidence) -> str:
+    def intended_key(self, evidence: Evidence) -> str:
         """Return the node label that a misspelt or deprecated topologyKey stands for; or ""."""
-        if not self.nowhere(evidence):
+        if not self.is_on_no_node(evidence):
             return ""
         keys = sorted({key for node in evidence.cluster.nodes.values() for key in node.labels})
         successor = RENAMED_LABELS.get(self.topology_key, "")
         return successor if successor in keys else likely_intended_name(self.topology_key, keys)
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        key = self.meant(evidence) or self.topology_key
+        key = self.intended_key(evidence) or self.topology_key
         nodes = evidence.cluster.nodes
         labelled = [name for name, node in nodes.items() if key in node.labels]
         if labelled:
             yield Row(Label.NEEDS, f"{self.topology_key} (topologyKey)")
-            yield Row(Label.FOUND, f"{key} on {named_or_counted(labelled, evidence)}")
+            yield Row(Label.FOUND, f"{key} on {name_or_count_nodes(labelled, evidence)}")
         if key == self.topology_key:  # the key is right, so say why its nodes reject the pod
             yield from rejection_rows(labelled, evidence)
 
     def meant_values(self, evidence: Evidence) -> Iterator[MeantValue]:
-        if meant := self.meant(evidence):
+        if meant := self.intended_key(evidence):
             yield MeantValue("topologyKey", self.topology_key, meant)
 
 
@@ -134,8 +134,8 @@ def _constraints_with_key(pod: Pod, key: str) -> Iterator[TopologySpreadConstrai
     )
 
 
-def emptiest_domain(
-    pod: PodView, cluster: ClusterView, causes: Causes, skew: SkewTooLarge
+def remark_on_emptiest_domain(
+    pod: PodView, cluster: ClusterView, causes: CauseIndex, skew: SkewTooLarge
 ) -> Iterator[Remark]:
     """Yield a remark if the emptiest topology domain, such as a zone, cannot take the pod.
 
@@ -187,7 +187,7 @@ def _is_taint(cause: Cause) -> bool:
     return isinstance(cause, UntoleratedTaint)
 
 
-def pods_by_domain(pod: PodView, cluster: ClusterView, key: str) -> Iterator[Remark]:
+def remark_on_pods_per_domain(pod: PodView, cluster: ClusterView, key: str) -> Iterator[Remark]:
     """Yield a remark that shows how the pods are spread over the topology key `key`.
 
     It counts the pods in each domain that match the pod's topology spread constraint. Each count is
@@ -201,7 +201,7 @@ def pods_by_domain(pod: PodView, cluster: ClusterView, key: str) -> Iterator[Rem
 
     # For each domain, the number of pods of each revision. A pod without a revision counts as "".
     counters = {domain: Counter[str]() for domain in sorted(domains)}
-    for node_name, pods in cluster.select(pod.namespace, parse(selector)).items():
+    for node_name, pods in cluster.select(pod.namespace, parse_label_selector(selector)).items():
         domain = cluster.nodes[node_name].labels.get(key)
         if domain is None:
             continue
@@ -244,7 +244,7 @@ class TooFewDomains(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        for skew in alone_on(SkewTooLarge, evidence).values():
+        for skew in nodes_rejected_only_by(SkewTooLarge, evidence).values():
             if skew.domains < skew.min_domains:
                 return cls(skew.topology_key, skew.domains, skew.min_domains, skew.max_skew)
         return None
@@ -309,7 +309,7 @@ class SpreadBlocked(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        skew = next(iter(alone_on(SkewTooLarge, evidence).values()), None)
+        skew = next(iter(nodes_rejected_only_by(SkewTooLarge, evidence).values()), None)
         if skew is None:
             return None
         key = skew.topology_key
@@ -333,12 +333,12 @@ class SpreadBlocked(Diagnosis):
     def _describe_allowed_domains(self, evidence: Evidence) -> str:
         """Return the allowed domains in words, such as "cp-1" or "zone b"."""
         if self._is_per_node:
-            return named_or_counted(self.nodes, evidence)
+            return name_or_count_nodes(self.nodes, evidence)
         return noun_and_names(topology_noun(self.topology_key), self.domains)
 
     def reason(self, evidence: Evidence) -> str:
         places = self._describe_allowed_domains(evidence)
-        obstacle = describe_obstacle(groups_of(self.nodes, evidence), evidence)
+        obstacle = describe_obstacle(rejection_groups_of(self.nodes, evidence), evidence)
         if not obstacle and not self._is_per_node:
             # The nodes have no obstacle in common. If some are cordoned, say at least that.
             cordons = cordon_clause(self.nodes, evidence)
@@ -359,7 +359,7 @@ class SpreadBlocked(Diagnosis):
                 Label.FOUND, f"{format_count(old_pod_count, 'pod')} of another revision among them"
             )
         yield from rows_beside_obstacle(self.nodes, evidence)
-        yield from _shortage_rows(groups_of(self.nodes, evidence)[-1], evidence)
+        yield from _shortage_rows(rejection_groups_of(self.nodes, evidence)[-1], evidence)
 
     def _counts_row(self, evidence: Evidence) -> Row:
         """Return a row such as "0 pods in zone b, and 2 in each other zone"."""
@@ -387,8 +387,8 @@ class SpreadBlocked(Diagnosis):
         for key, skew in skews.items():
             # With fewer domains than minDomains, the minimum is 0 whatever any domain holds.
             if skew.domains >= skew.min_domains:
-                yield from emptiest_domain(pod, cluster, evidence.causes, skew)
-            yield from pods_by_domain(pod, cluster, key)
+                yield from remark_on_emptiest_domain(pod, cluster, evidence.causes, skew)
+            yield from remark_on_pods_per_domain(pod, cluster, key)
 
 
 def _shortage_rows(group: RejectionGroup, evidence: Evidence) -> Iterator[Row]:
@@ -406,7 +406,7 @@ def _shortage_rows(group: RejectionGroup, evidence: Evidence) -> Iterator[Row]:
             {cause.resource for cause in causes if isinstance(cause, InsufficientResource)}
         )
     if resources := sorted(set.intersection(*short_resources_per_node)):
-        nodes = named_or_counted(group.nodes, evidence)
+        nodes = name_or_count_nodes(group.nodes, evidence)
         verb = inflect(len(group.nodes), "has", "have")
         yield Row(Label.NODES, f"{nodes} also {verb} too little free {join_few_names(resources)}")
 
@@ -425,7 +425,9 @@ def empty_tainted_nodes(skew: SkewTooLarge, evidence: Evidence) -> tuple[str, ..
         if cause.topology_key == skew.topology_key
     }
     nodes = _allowed_nodes(skew, refused_domains, evidence)
-    are_all_tainted = all(group.stage is FunnelStage.TAINTS for group in groups_of(nodes, evidence))
+    are_all_tainted = all(
+        group.stage is FunnelStage.TAINTS for group in rejection_groups_of(nodes, evidence)
+    )
     return nodes if are_all_tainted else ()
 
 
@@ -470,7 +472,9 @@ def _count_pods_of_other_revisions(evidence: Evidence) -> int:
         return 0
     if any(revision_label in constraint.match_label_keys for constraint in constraints):
         return 0  # with that label in matchLabelKeys, only the pod's own revision is counted
-    selectors = [parse(rule.label_selector) for rule in constraints if is_hard(rule)]
+    selectors = [
+        parse_label_selector(rule.label_selector) for rule in constraints if is_hard_spread(rule)
+    ]
     count = 0
     for pods in evidence.cluster.pods_in_namespace(pod.namespace).values():
         for other in pods:

@@ -11,22 +11,22 @@ from collections.abc import Iterator
 from typing import Self
 
 from kschedx.base.words import inflect
-from kschedx.diagnosis.explain.blame import gets_further, without_selector
+from kschedx.diagnosis.explain.blame import gets_further, repair_without_selector
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.foreign_rules import (
     ForeignRule,
-    annotation_adding,
+    annotation_adding_selector,
     foreign_rules,
     gets_openshift_default,
 )
 from kschedx.diagnosis.explain.diagnoses.nodes.labels import (
-    in_selector,
-    mismatches,
+    failing_nodes_phrase,
+    has_requirement,
+    is_in_node_selector,
+    label_mismatches,
     required_expressions,
-    requires,
     rows_on_label,
     unmet_everywhere,
-    who_fails,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.rejections.funnel_rows import describe_requirement
@@ -64,7 +64,7 @@ class AddedNodeRule(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        causes = mismatches(evidence)
+        causes = label_mismatches(evidence)
         if not causes:
             return None
         pod = evidence.pod
@@ -74,19 +74,19 @@ class AddedNodeRule(Diagnosis):
         unmet_on_all_nodes = unmet_everywhere(causes)
         suspects = unmet_on_all_nodes or _distinct_sole_obstacles(evidence)
         for unmet in suspects:
-            if owner is not None and requires(unmet, owner.template.spec):
+            if owner is not None and has_requirement(unmet, owner.template.spec):
                 continue  # the user has written this rule
-            if _is_added_by_controller(unmet, evidence) or not requires(unmet, pod.spec):
+            if _is_added_by_controller(unmet, evidence) or not has_requirement(unmet, pod.spec):
                 continue
             annotation = _annotation_that_adds(unmet, evidence)
             runtime_class = _runtime_class_that_adds(unmet, evidence)
             has_known_source = bool(annotation or runtime_class)
             if not has_known_source and not _is_changed_at_admission(owner, evidence):
                 continue
-            if unmet_on_all_nodes or gets_further(without_selector(unmet.key), evidence):
+            if unmet_on_all_nodes or gets_further(repair_without_selector(unmet.key), evidence):
                 cluster_default = (
                     not has_known_source
-                    and in_selector(unmet, pod.spec)
+                    and is_in_node_selector(unmet, pod.spec)
                     and gets_openshift_default(evidence)
                 )
                 requirement = describe_requirement(unmet)
@@ -100,7 +100,7 @@ class AddedNodeRule(Diagnosis):
         return f"RuntimeClass {self.runtime_class}" if self.runtime_class else "admission"
 
     def reason(self, evidence: Evidence) -> str:
-        clause = who_fails(evidence)
+        clause = failing_nodes_phrase(evidence)
         if nodes := self.selected_nodes(evidence):
             clause = inflect(len(nodes), f"which its node {nodes[0]} fails", "which its nodes fail")
         return f"{self._describe_source(evidence)} adds the rule {self.requirement}, {clause}"
@@ -110,7 +110,7 @@ class AddedNodeRule(Diagnosis):
 
         The list is empty if there is a rule that no node at all meets.
         """
-        if unmet_everywhere(mismatches(evidence)):
+        if unmet_everywhere(label_mismatches(evidence)):
             return []
         return [name for name, rule in _sole_obstacles(evidence).items() if rule.key == self.key]
 
@@ -139,8 +139,8 @@ def _sole_obstacles(evidence: Evidence) -> dict[str, FailedRequirement]:
     """Map each node that fails just one rule, an entry of the nodeSelector, to that rule."""
     return {
         name: cause.failed[0]
-        for name, cause in mismatches(evidence).items()
-        if len(cause.failed) == 1 and in_selector(cause.failed[0], evidence.pod.spec)
+        for name, cause in label_mismatches(evidence).items()
+        if len(cause.failed) == 1 and is_in_node_selector(cause.failed[0], evidence.pod.spec)
     }
 
 
@@ -173,9 +173,9 @@ def _is_changed_at_admission(owner: Templated | None, evidence: Evidence) -> boo
 
 def _annotation_that_adds(unmet: FailedRequirement, evidence: Evidence) -> str:
     """Return the namespace annotation that adds the unmet label requirement; empty if none does."""
-    if not in_selector(unmet, evidence.pod.spec):
+    if not is_in_node_selector(unmet, evidence.pod.spec):
         return ""  # such an annotation adds only to the nodeSelector
-    return annotation_adding(f"{unmet.key}={unmet.values[0]}", evidence)
+    return annotation_adding_selector(f"{unmet.key}={unmet.values[0]}", evidence)
 
 
 def _runtime_class_that_adds(unmet: FailedRequirement, evidence: Evidence) -> str:
@@ -205,16 +205,18 @@ class OutdatedNodeRule(Diagnosis):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         pod = evidence.pod
-        causes = mismatches(evidence)
+        causes = label_mismatches(evidence)
         reference = pod.metadata.controller
         if not causes or reference is None or evidence.planned:  # a new pod has no old rules
             return None
         owner = next(iter(controller_chain(pod, evidence.snapshot)), None)
         for unmet in unmet_everywhere(causes):
-            if _is_added_by_controller(unmet, evidence) or not requires(unmet, pod.spec):
+            if _is_added_by_controller(unmet, evidence) or not has_requirement(unmet, pod.spec):
                 continue
             if owner is not None:
-                if owner.may_have_changed_since(pod) and not requires(unmet, owner.template.spec):
+                if owner.may_have_changed_since(pod) and not has_requirement(
+                    unmet, owner.template.spec
+                ):
                     return cls(describe_requirement(unmet), by_template=True)
             elif reference.kind not in WORKLOADS_BY_NAME and _siblings_lack_rule(unmet, evidence):
                 # A custom controller has no template that kschedx can read, so its other pods
@@ -223,7 +225,7 @@ class OutdatedNodeRule(Diagnosis):
         return None
 
     def reason(self, evidence: Evidence) -> str:
-        return f"it still has the rule {self.requirement}, {who_fails(evidence)}"
+        return f"it still has the rule {self.requirement}, {failing_nodes_phrase(evidence)}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         owner = evidence.own_workload

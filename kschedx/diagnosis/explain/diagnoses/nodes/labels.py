@@ -27,10 +27,10 @@ from kschedx.diagnosis.explain.rejections.funnel_rows import (
     describe_rejection,
     describe_requirement,
 )
-from kschedx.diagnosis.explain.rejections.node_rows import named_or_counted
+from kschedx.diagnosis.explain.rejections.node_rows import name_or_count_nodes
 from kschedx.diagnosis.explain.remark import Remark, make_remark
 from kschedx.diagnosis.explain.reported.recorded import quoted_reason
-from kschedx.diagnosis.explain.second_cause import Repair, repair_by
+from kschedx.diagnosis.explain.second_cause import Repair, repair_by_correction
 from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.meta import LabelSelector
@@ -41,7 +41,7 @@ from kschedx.model.api.selectors import (
     NodeSelectorRequirement,
     Requirement,
     SelectorError,
-    parse,
+    parse_label_selector,
 )
 from kschedx.model.api.storage import PersistentVolume
 from kschedx.model.cluster.node_view import NodeView
@@ -60,13 +60,13 @@ from kschedx.replay.engine.causes.placement import (
 )
 
 
-def mismatches(evidence: Evidence) -> dict[str, NodeAffinityMismatch]:
+def label_mismatches(evidence: Evidence) -> dict[str, NodeAffinityMismatch]:
     """Return how each node fails the pod's nodeSelector or node affinity, by node name.
 
     Nodes that an earlier check has excluded, such as the volume check, are left out. The result is
     empty if any of the remaining nodes matches.
     """
-    return evidence.only_left(NodeAffinityMismatch)
+    return evidence.common_causes(NodeAffinityMismatch)
 
 
 def unmet_everywhere(causes: dict[str, NodeAffinityMismatch]) -> list[FailedRequirement]:
@@ -81,7 +81,7 @@ def unmet_everywhere(causes: dict[str, NodeAffinityMismatch]) -> list[FailedRequ
     return unmet
 
 
-def who_fails(evidence: Evidence) -> str:
+def failing_nodes_phrase(evidence: Evidence) -> str:
     """Return the clause that follows an unmet rule, such as "which no node meets".
 
     If something else, such as a volume, ties the pod to certain nodes, the clause is about those.
@@ -101,14 +101,14 @@ def required_expressions(spec: PodSpec) -> Iterator[NodeSelectorRequirement]:
         yield from term.match_expressions
 
 
-def in_selector(requirement: FailedRequirement, spec: PodSpec) -> bool:
+def is_in_node_selector(requirement: FailedRequirement, spec: PodSpec) -> bool:
     """Return whether the requirement is an entry of the nodeSelector."""
     return requirement.values == (spec.node_selector.get(requirement.key),)
 
 
-def requires(requirement: FailedRequirement, spec: PodSpec) -> bool:
+def has_requirement(requirement: FailedRequirement, spec: PodSpec) -> bool:
     """Return whether the nodeSelector or the required node affinity has this requirement."""
-    if in_selector(requirement, spec):
+    if is_in_node_selector(requirement, spec):
         return True
     return any(
         expression.key == requirement.key
@@ -122,7 +122,7 @@ def rule_row(requirements: Iterable[FailedRequirement], spec: PodSpec) -> Row:
     """Return a Needs row that lists rules by their field, as in "disk=ssd (nodeSelector)"."""
     descriptions_by_field: dict[str, list[str]] = {}
     for requirement in requirements:
-        field = "nodeSelector" if in_selector(requirement, spec) else "node affinity"
+        field = "nodeSelector" if is_in_node_selector(requirement, spec) else "node affinity"
         descriptions_by_field.setdefault(field, []).append(describe_requirement(requirement))
     rules = [
         f"{join_names(descriptions)} ({field})"
@@ -131,7 +131,7 @@ def rule_row(requirements: Iterable[FailedRequirement], spec: PodSpec) -> Row:
     return Row(Label.NEEDS, join_all(rules))
 
 
-def value_rows(rule: FailedRequirement, evidence: Evidence) -> Iterator[Row]:
+def label_value_rows(rule: FailedRequirement, evidence: Evidence) -> Iterator[Row]:
     """Yield a row with the values that the nodes have for a rule's label, the most similar first.
 
     Only the nodes that no earlier check has excluded count.
@@ -144,7 +144,7 @@ def value_rows(rule: FailedRequirement, evidence: Evidence) -> Iterator[Row]:
     if value_by_node:
         wanted_value = rule.values[0] if rule.values else ""
         values = join_names(nearest_first(wanted_value, set(value_by_node.values())), "or")
-        nodes = named_or_counted(list(value_by_node), evidence)
+        nodes = name_or_count_nodes(list(value_by_node), evidence)
         yield Row(Label.FOUND, f"{rule.key}={values} on {nodes}")
     elif any(rule.values):
         restriction = " that it may use" if evidence.funnel.excluded else ""
@@ -153,10 +153,10 @@ def value_rows(rule: FailedRequirement, evidence: Evidence) -> Iterator[Row]:
 
 def rows_on_label(key: str, evidence: Evidence) -> Iterator[Row]:
     """Yield a row with the nodes' values for a label, if the pod has an unmet rule about it."""
-    for cause in mismatches(evidence).values():
+    for cause in label_mismatches(evidence).values():
         for rule in cause.failed:
             if rule.key == key:
-                yield from value_rows(rule, evidence)
+                yield from label_value_rows(rule, evidence)
                 return
 
 
@@ -170,7 +170,7 @@ class LabelCorrection(Record):
     """Whether the old key is deprecated, and not misspelled."""
 
 
-def correction_of(
+def find_label_correction(
     requirement: FailedRequirement, among: Iterable[NodeView | Pod | PersistentVolume]
 ) -> LabelCorrection | None:
     """Return the label of the objects in `among` that an unmet requirement probably meant.
@@ -206,7 +206,7 @@ def unmet_labels(
 ) -> list[FailedRequirement]:
     """Return the requirements of a selector that these labels do not meet; [] if it is invalid."""
     try:
-        parsed = parse(selector)
+        parsed = parse_label_selector(selector)
     except SelectorError:
         return []
     rules = [Requirement(key, IN, (value,)) for key, value in sorted(parsed.exact)]
@@ -238,7 +238,7 @@ class InvalidComparison(Diagnosis):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         invalid = next(_invalid_comparisons(evidence.pod), None)
-        return cls(*invalid) if invalid is not None and mismatches(evidence) else None
+        return cls(*invalid) if invalid is not None and label_mismatches(evidence) else None
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         yield from rows_on_label(self.key, evidence)
@@ -305,7 +305,7 @@ class NoMatchingNode(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        causes = mismatches(evidence)
+        causes = label_mismatches(evidence)
         if not causes:
             # With a `gap`, the input lacks the pod's affinity, as the output of `kubectl describe`
             # does. This diagnosis is then tried only if the scheduler's message proves it.
@@ -333,7 +333,7 @@ class NoMatchingNode(Diagnosis):
 
     def _describe_combination(self, evidence: Evidence) -> str:
         """Name the rules that no node meets together, although some node meets each of them."""
-        causes = mismatches(evidence)
+        causes = label_mismatches(evidence)
         match _all_failed_rules(causes.values()):
             # With several affinity terms, the two rules could be alternatives.
             case [first, second] if causes[self.closest].alternatives <= 1:
@@ -358,7 +358,7 @@ class NoMatchingNode(Diagnosis):
 
     def _rows_on_combination(self, evidence: Evidence) -> Iterator[Row]:
         """Yield the rows for a pod whose rules exclude all nodes only when taken together."""
-        causes = mismatches(evidence)
+        causes = label_mismatches(evidence)
         closest = causes[self.closest]
         if not closest.failed:
             yield Row(Label.WHY, "its required node affinity has no valid term")
@@ -370,7 +370,7 @@ class NoMatchingNode(Diagnosis):
         else:
             yield rule_row(_all_failed_rules(causes.values()), evidence.pod.spec)
         actual_labels = join_names(
-            list(dict.fromkeys(rule.actual_label() for rule in closest.failed))
+            list(dict.fromkeys(rule.describe_node_label() for rule in closest.failed))
         )
         yield Row(Label.FOUND, f"{actual_labels} on {self.closest}, and no node comes closer")
 
@@ -382,8 +382,10 @@ class NoMatchingNode(Diagnosis):
 
     def repair(self, evidence: Evidence) -> Repair | None:
         unmet = unmet_requirements(evidence)
-        if unmet and (correction := correction_of(unmet[0], evidence.cluster.nodes.values())):
-            return repair_by(
+        if unmet and (
+            correction := find_label_correction(unmet[0], evidence.cluster.nodes.values())
+        ):
+            return repair_by_correction(
                 MeantLabel(unmet[0].key, correction.key, correction.value).apply_to_pod
             )
         return super().repair(evidence)
@@ -414,13 +416,15 @@ def _all_failed_rules(causes: Iterable[NodeAffinityMismatch]) -> list[FailedRequ
 def _found_rows(unmet: FailedRequirement, evidence: Evidence) -> Iterator[Row]:
     """Yield the labels that come closest to a rule, and why nodes that meet it do not help."""
     nodes = evidence.cluster.nodes
-    correction = correction_of(unmet, nodes.values())
+    correction = find_label_correction(unmet, nodes.values())
     if correction is None or correction.value is not None:
-        yield from value_rows(unmet, evidence)
+        yield from label_value_rows(unmet, evidence)
     else:  # the key is wrong
         labelled = [name for name, node in nodes.items() if correction.key in node.labels]
         note = ", which has replaced that label," if correction.renamed else ""
-        yield Row(Label.FOUND, f"{correction.key}{note} on {named_or_counted(labelled, evidence)}")
+        yield Row(
+            Label.FOUND, f"{correction.key}{note} on {name_or_count_nodes(labelled, evidence)}"
+        )
 
     matching_groups = without_nodes(evidence.funnel.excluded, evidence.nodes_failing(unmet))
     # PINNED means that the pod is tied to other nodes by name, which needs no explanation.
@@ -428,7 +432,7 @@ def _found_rows(unmet: FailedRequirement, evidence: Evidence) -> Iterator[Row]:
         group = matching_groups[0]
         yield Row(
             Label.NODES,
-            f"{named_or_counted(group.nodes, evidence)} "
+            f"{name_or_count_nodes(group.nodes, evidence)} "
             f"{inflect(len(group.nodes), 'meets', 'meet')} the rule, "
             f"but {describe_rejection(group, evidence)}",
         )
@@ -447,7 +451,7 @@ def _rows_on_unreplayed_message(evidence: Evidence) -> Iterator[Row]:
 
 def unmet_requirements(evidence: Evidence) -> list[FailedRequirement]:
     """Return the label requirements that the pod cannot do without, and that no node meets."""
-    causes = mismatches(evidence)
+    causes = label_mismatches(evidence)
     if not causes:
         return []
     unmet = unmet_everywhere(causes)
@@ -542,7 +546,7 @@ class NamedNodeMissing(Diagnosis):
             return cls(tuple(sorted(allowed)), by_label=False, left_over=left_over)
 
         # Otherwise the pod may name its node through the hostname label.
-        causes = {} if evidence.funnel.excluded else mismatches(evidence)
+        causes = {} if evidence.funnel.excluded else label_mismatches(evidence)
         if not causes or next(iter(causes.values())).alternatives > 1:
             return None
         for unmet in unmet_everywhere(causes):

@@ -4,9 +4,9 @@ They find the nodes that a Pending pod waits for and the `State` of each, and wo
 "n1 is cordoned, and no other node has room".
 
 `evidence` holds the result of replaying the scheduler for the pod. `evidence.funnel` groups the
-nodes by the main cause for which each rejects the pod. Its `left` has the nodes that the pod *may
-use*, because nothing permanent, such as a label, rules them out. `FunnelStage.STATE` marks the
-groups of unavailable nodes.
+nodes by the main cause for which each rejects the pod. Its `remaining_groups` has the nodes that
+the pod *may use*, because nothing permanent, such as a label, rules them out. `FunnelStage.STATE`
+marks the groups of unavailable nodes.
 """
 
 import enum
@@ -15,12 +15,12 @@ from typing import Final
 
 from kschedx.base.words import format_all_nodes, inflect, join_few_names
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
-from kschedx.diagnosis.explain.diagnoses.storage.claims import VolumeLocation, place_row
+from kschedx.diagnosis.explain.diagnoses.storage.claims import VolumeLocation, volume_location_row
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waiting_outlook
 from kschedx.diagnosis.explain.rejections.blockers import is_cordon
 from kschedx.diagnosis.explain.rejections.funnel import FunnelStage, only_nodes, stage_of
-from kschedx.diagnosis.explain.rejections.node_rows import named_or_counted, node_rows
+from kschedx.diagnosis.explain.rejections.node_rows import name_or_count_nodes, node_rows
 from kschedx.diagnosis.explain.resources.rows import use_rows
 from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.rows.row import Row
@@ -30,14 +30,14 @@ from kschedx.replay.engine.causes.claims import VolumeOutOfReach
 from kschedx.replay.engine.causes.placement import UntoleratedTaint
 
 
-def all_left(evidence: Evidence) -> str:
+def describe_usable_nodes(evidence: Evidence) -> str:
     """Describe all nodes that the pod may use, as in "all 3 nodes" or "the only node, n1,"."""
     nodes = evidence.funnel.remaining_nodes
     name = f", {nodes[0]}," if len(nodes) == 1 else ""
     return f"{format_all_nodes(len(nodes))}{evidence.node_scope_text}{name}"
 
 
-def clause_on(nodes: Sequence[str], problem: str, evidence: Evidence) -> str:
+def describe_node_problem(nodes: Sequence[str], problem: str, evidence: Evidence) -> str:
     """Return what is wrong with some nodes, such as "n1 is cordoned, and no other node has room".
 
     `problem` is the part that follows the nodes, such as "is cordoned". The clause does not say how
@@ -47,10 +47,10 @@ def clause_on(nodes: Sequence[str], problem: str, evidence: Evidence) -> str:
     usable = {*funnel.remaining_nodes, *funnel.unavailable}
     other_groups = only_nodes(funnel.groups, usable.difference(nodes))
     if not other_groups:
-        return f"{all_left(evidence)} {problem}"
+        return f"{describe_usable_nodes(evidence)} {problem}"
     are_others_full = all(group.stage is FunnelStage.CAPACITY for group in other_groups)
     return (
-        f"{named_or_counted(nodes, evidence)} {problem}, "
+        f"{name_or_count_nodes(nodes, evidence)} {problem}, "
         f"and no other node{evidence.node_scope_text} "
         f"{'has room' if are_others_full else 'can take it'}"
     )
@@ -80,7 +80,7 @@ def unavailable_nodes(evidence: Evidence) -> list[str]:
     A node counts if the pod would fit there once the node is available. If every node that the pod
     may use is unavailable, they all count, even those that the pod would not fit.
     """
-    usable_groups = evidence.left
+    usable_groups = evidence.remaining_groups
     nodes = [
         node for group in usable_groups if group.stage is FunnelStage.STATE for node in group.nodes
     ]
@@ -89,12 +89,12 @@ def unavailable_nodes(evidence: Evidence) -> list[str]:
     return [] if evidence.situation in _SELF_RESOLVING_SITUATIONS else nodes
 
 
-def nodes_in(state: State, evidence: Evidence) -> tuple[str, ...]:
+def nodes_in_state(state: State, evidence: Evidence) -> tuple[str, ...]:
     """Return the nodes that keep the pod waiting by being in this state, such as CORDONED."""
     return tuple(node for node in unavailable_nodes(evidence) if _state_of(node, evidence) is state)
 
 
-def taint_keys(name: str, evidence: Evidence) -> list[str]:
+def untolerated_taint_keys(name: str, evidence: Evidence) -> list[str]:
     """Return the keys of the node's taints that the pod does not tolerate."""
     return [
         cause.key for cause in evidence.causes.by_node[name] if isinstance(cause, UntoleratedTaint)
@@ -103,7 +103,7 @@ def taint_keys(name: str, evidence: Evidence) -> list[str]:
 
 def _state_of(name: str, evidence: Evidence) -> State | None:
     """Return the main reason why the named node is unavailable; None if it is no known `State`."""
-    keys = taint_keys(name, evidence)
+    keys = untolerated_taint_keys(name, evidence)
     troubles = TROUBLES.keys() & keys
     if not LEAVING.keys().isdisjoint(keys):
         return State.LEAVING
@@ -124,7 +124,7 @@ def condition_of(node: Node, kind: str) -> NodeCondition | None:
     return next((condition for condition in node.status.conditions if condition.type == kind), None)
 
 
-def node_age(nodes: Sequence[str], evidence: Evidence) -> int | None:
+def newest_node_age(nodes: Sequence[str], evidence: Evidence) -> int | None:
     """Return the seconds since the newest of the nodes joined; None if that is unknown."""
     created = [evidence.cluster.nodes[name].node.metadata.creation_timestamp for name in nodes]
     return evidence.seconds_since(max(filter(None, created), default=None))
@@ -148,7 +148,7 @@ class NodeStateDiagnosis(Diagnosis):
         """The names of the nodes as a short text, such as "n1 and n2"."""
         return join_few_names(self.nodes)
 
-    def agree(self, singular: str, plural: str) -> str:
+    def singular_or_plural(self, singular: str, plural: str) -> str:
         """Return `singular` if the diagnosis is about one node, and otherwise `plural`."""
         return inflect(len(self.nodes), singular, plural)
 
@@ -165,13 +165,15 @@ class NodeStateDiagnosis(Diagnosis):
         return ""
 
     def reason(self, evidence: Evidence) -> str:
-        problem = f"{self.agree('is', 'are')} {self.node_state(evidence)}"
-        return clause_on(self.nodes, problem, evidence)
+        problem = f"{self.singular_or_plural('is', 'are')} {self.node_state(evidence)}"
+        return describe_node_problem(self.nodes, problem, evidence)
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         # If a volume ties the pod to these nodes, that explains why no other node will do.
         if cause := next(iter(evidence.causes.all(VolumeOutOfReach)), None):
-            yield place_row(VolumeLocation.of(cause, evidence.snapshot), cause.claim, evidence)
+            yield volume_location_row(
+                VolumeLocation.of(cause, evidence.snapshot), cause.claim, evidence
+            )
         yield from self.state_rows(evidence)
         yield from node_rows(evidence, covered=self.nodes)
         yield from use_rows(evidence)

@@ -4,9 +4,9 @@ For example, the pod selects the GPU pool but does not tolerate its taint. Tempo
 not-ready, are covered by `unavailable.py`.
 
 `evidence` holds the result of replaying the scheduler for the pod. `evidence.funnel` groups the
-nodes by the main cause for which each rejects the pod: `left` has the nodes that come closest, and
-`excluded` those that fail an earlier check, such as the nodeSelector. Each `recognize` returns None
-unless its diagnosis applies.
+nodes by the main cause for which each rejects the pod: `remaining_groups` has the nodes that come
+closest, and `excluded` those that fail an earlier check, such as the nodeSelector. Each `recognize`
+returns None unless its diagnosis applies.
 """
 
 from collections.abc import Iterator
@@ -16,13 +16,13 @@ from kschedx.base.similar import likely_intended_name
 from kschedx.base.words import format_count, inflect, join_few_names, join_names
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.nodes.labels import rule_row
-from kschedx.diagnosis.explain.diagnoses.nodes.state import all_left
+from kschedx.diagnosis.explain.diagnoses.nodes.state import describe_usable_nodes
 from kschedx.diagnosis.explain.diagnoses.scheduler.other_schedulers import unsupported_by_fargate
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.meant_values import MeantTaint, MeantValue
 from kschedx.diagnosis.explain.rejections.funnel import FunnelStage, RejectionGroup
 from kschedx.diagnosis.explain.rejections.funnel_rows import describe_requirement
-from kschedx.diagnosis.explain.rejections.node_rows import excluded_rows, named_or_counted
+from kschedx.diagnosis.explain.rejections.node_rows import excluded_rows, name_or_count_nodes
 from kschedx.diagnosis.explain.remark import Remark, make_remark
 from kschedx.diagnosis.explain.resources.rows import needs_row
 from kschedx.diagnosis.rows.row import Label, Row
@@ -31,7 +31,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY
 from kschedx.model.cluster.node_kinds import is_openshift
 from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.ecosystem.node_kinds import RESTRICTIONS
+from kschedx.model.ecosystem.node_kinds import FARGATE_RESTRICTIONS
 from kschedx.model.ecosystem.taints import CONTROL_PLANE, FARGATE, FARGATE_OPT_OUT, purpose_of
 from kschedx.replay.engine.causes.optional import TOO_FEW_DEVICES
 from kschedx.replay.engine.causes.placement import (
@@ -64,7 +64,7 @@ def tainted_nodes(evidence: Evidence) -> dict[Taint, list[NodeView]]:
     }
 
 
-def left_by_taint(evidence: Evidence) -> list[tuple[Taint, RejectionGroup]]:
+def blocking_taint_groups(evidence: Evidence) -> list[tuple[Taint, RejectionGroup]]:
     """Return the taints that keep the pod off otherwise suitable nodes, as (taint, nodes) pairs.
 
     The list is empty unless every such node has a permanent taint. Taints that reserve nodes, such
@@ -72,7 +72,7 @@ def left_by_taint(evidence: Evidence) -> list[tuple[Taint, RejectionGroup]]:
     """
     pairs = [
         (Taint(group.cause.key, group.cause.value, group.cause.effect), group)
-        for group in evidence.left
+        for group in evidence.remaining_groups
         if group.stage is FunnelStage.TAINTS and isinstance(group.cause, UntoleratedTaint)
     ]
     return sorted(pairs, key=lambda pair: bool(_reserved_for(pair[0])))
@@ -89,9 +89,9 @@ def _taint_rows(evidence: Evidence, after_nodes: str = "") -> Iterator[Row]:
 
     `after_nodes` is a clause to put after the nodes, such as ", which it selects by pool=gpu".
     """
-    taint_groups = left_by_taint(evidence)
+    taint_groups = blocking_taint_groups(evidence)
     for taint, group in taint_groups[:_MAX_TAINT_ROWS]:
-        nodes = named_or_counted(group.nodes, evidence)
+        nodes = name_or_count_nodes(group.nodes, evidence)
         name = f"taint {taint}" if _has_one_taint(group) else f"taints with the key {taint.key}"
         suffix = f"{after_nodes}{_purpose_suffix(taint, group)}"
         # For one ordinary taint on one node, the headline has already said all but the effect.
@@ -100,7 +100,7 @@ def _taint_rows(evidence: Evidence, after_nodes: str = "") -> Iterator[Row]:
         yield Row(Label.FOUND, f"{name} on {nodes}{suffix}", is_detail=repeats_headline)
     if rest := sum(len(group.nodes) for _, group in taint_groups[_MAX_TAINT_ROWS:]):
         yield Row(Label.FOUND, f"other taints on {format_count(rest, 'more node')}")
-    if miss := near_miss(evidence):
+    if miss := find_toleration_mismatch(evidence):
         _, explanation = miss
         yield Row(Label.WHY, explanation)
 
@@ -122,7 +122,7 @@ def _purpose_suffix(taint: Taint, group: RejectionGroup) -> str:
 
 def _describe_untolerated_taint(evidence: Evidence) -> str:
     """Return the object of the sentence "the nodes have ...". A single taint is named."""
-    taint_groups = left_by_taint(evidence)
+    taint_groups = blocking_taint_groups(evidence)
     taint, group = taint_groups[0]
     if len(taint_groups) > 1 or not _has_one_taint(group):
         return "a taint that it does not tolerate"
@@ -132,14 +132,16 @@ def _describe_untolerated_taint(evidence: Evidence) -> str:
     return f"the taint {name}, which it does not tolerate"
 
 
-def near_miss(evidence: Evidence) -> tuple[MeantTaint | MeantValue | None, str] | None:
+def find_toleration_mismatch(
+    evidence: Evidence,
+) -> tuple[MeantTaint | MeantValue | None, str] | None:
     """Look for a toleration that almost matches a taint; return None if there is none.
 
     The result is (correction, explanation). The correction is a `MeantTaint` if the taint seems to
     be misspelt, and a `MeantValue` if the toleration does. It is None if the differing field is
     empty on one side, so that there is no word to replace.
     """
-    for taint, _ in left_by_taint(evidence):
+    for taint, _ in blocking_taint_groups(evidence):
         if taint_correction := MeantTaint.of(taint, evidence.pod.spec, evidence.cluster):
             right = taint_correction.right
             return taint_correction, f"it tolerates {right}, which is spelt differently"
@@ -152,7 +154,7 @@ def near_miss(evidence: Evidence) -> tuple[MeantTaint | MeantValue | None, str] 
     in_toleration = getattr(toleration, field)
     in_taint = getattr(taint, field)
     place = f"tolerations/{index}/(key|effect|value)"
-    correction = MeantValue(f"toleration's {field}", in_toleration, in_taint, place=place)
+    correction = MeantValue(f"toleration's {field}", in_toleration, in_taint, field_pattern=place)
     if field == "key":
         return correction, f"it tolerates {in_toleration}, not {in_taint}"
     explanation = (
@@ -166,7 +168,7 @@ def near_miss(evidence: Evidence) -> tuple[MeantTaint | MeantValue | None, str] 
 
 def _toleration_typos(evidence: Evidence) -> Iterator[MeantValue]:
     """Yield the correction of a toleration that almost matches a taint, if there is one."""
-    if miss := near_miss(evidence):
+    if miss := find_toleration_mismatch(evidence):
         correction, _ = miss
         if isinstance(correction, MeantValue):
             yield correction
@@ -178,7 +180,7 @@ def near_tolerations(evidence: Evidence) -> Iterator[tuple[Taint, int, str]]:
     `index` is the toleration's position in the pod. `field` is "key", "effect" or "value",
     whichever differs.
     """
-    for taint, _ in left_by_taint(evidence):
+    for taint, _ in blocking_taint_groups(evidence):
         for index, toleration in enumerate(evidence.pod.spec.tolerations):
             if toleration.key == taint.key:
                 # The taint is not tolerated, so if the effect matches, the value must differ.
@@ -203,15 +205,17 @@ class FargateOnly(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        taints = [taint for taint, _ in left_by_taint(evidence)]
+        taints = [taint for taint, _ in blocking_taint_groups(evidence)]
         if not taints or evidence.funnel.excluded:
             return None
         return cls() if all((taint.key, taint.value) == FARGATE for taint in taints) else None
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if restriction := next(unsupported_by_fargate(evidence), ""):
-            yield Row(Label.WHY, f"a profile would not help: {RESTRICTIONS[restriction].cause}")
-        elif opts_out(evidence.pod):
+            yield Row(
+                Label.WHY, f"a profile would not help: {FARGATE_RESTRICTIONS[restriction].cause}"
+            )
+        elif opts_out_of_fargate(evidence.pod):
             yield Row(Label.WHY, f"it opts out with the annotation {': '.join(FARGATE_OPT_OUT)}")
         elif evidence.pod.metadata.uid:
             text = "no Fargate profile matched when it was created, and a later one does not apply"
@@ -222,7 +226,7 @@ class FargateOnly(Diagnosis):
         return None
 
 
-def opts_out(pod: Pod) -> bool:
+def opts_out_of_fargate(pod: Pod) -> bool:
     """Return whether the pod refuses to run on Fargate."""
     return FARGATE_OPT_OUT in pod.metadata.annotations.items()
 
@@ -246,7 +250,7 @@ class ControlPlaneOnly(Diagnosis):
     def recognize(cls, evidence: Evidence) -> Self | None:
         if evidence.funnel.excluded:
             return None
-        taints = [taint for taint, _ in left_by_taint(evidence)]
+        taints = [taint for taint, _ in blocking_taint_groups(evidence)]
         if not taints or any(taint.key not in CONTROL_PLANE for taint in taints):
             return None
         return cls(evidence.funnel.remaining_nodes, str(taints[0]), is_openshift(evidence.snapshot))
@@ -281,7 +285,7 @@ class SelectedNodesTainted(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        taint_groups = left_by_taint(evidence)
+        taint_groups = blocking_taint_groups(evidence)
         if not taint_groups:
             return None
         taints = tuple(str(taint) for taint, _ in taint_groups)
@@ -330,7 +334,7 @@ class SelectedNodesTainted(Diagnosis):
 
         taints = [
             str(taint) if _has_one_taint(group) else taint.key
-            for taint, group in left_by_taint(evidence)
+            for taint, group in blocking_taint_groups(evidence)
         ]
         # For a single taint, the headline and the Found row already say this.
         text = f"a toleration for {join_few_names(taints, 'or')}"
@@ -360,7 +364,7 @@ class AllTainted(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        taint_groups = left_by_taint(evidence)
+        taint_groups = blocking_taint_groups(evidence)
         if not taint_groups:
             return None
         if any(group.stage is FunnelStage.HARDWARE for group in evidence.funnel.excluded):
@@ -369,13 +373,13 @@ class AllTainted(Diagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         if len(evidence.funnel.remaining_nodes) == 1:
-            subject = all_left(evidence)
+            subject = describe_usable_nodes(evidence)
         else:
             subject = f"every node{evidence.node_scope_text}"
         return f"{subject} has {_describe_untolerated_taint(evidence)}"
 
     def shared_reason(self, evidence: Evidence) -> str:
-        keys = dict.fromkeys(taint.key for taint, _ in left_by_taint(evidence))
+        keys = dict.fromkeys(taint.key for taint, _ in blocking_taint_groups(evidence))
         return f"it does not tolerate the taint {join_few_names(list(keys), 'or')}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:

@@ -16,17 +16,17 @@ from kschedx.base.published import Hidden
 from kschedx.diagnosis.explain.diagnoses.nodes.state import (
     NodeStateDiagnosis,
     State,
-    clause_on,
     condition_of,
-    node_age,
-    nodes_in,
-    taint_keys,
+    describe_node_problem,
+    newest_node_age,
+    nodes_in_state,
+    untolerated_taint_keys,
 )
 from kschedx.diagnosis.explain.diagnoses.nodes.taints import tainted_nodes
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.preemption_rows import name_pods
 from kschedx.diagnosis.explain.leads.actors import Actor, ActorState
-from kschedx.diagnosis.explain.rejections.node_rows import named_or_counted
+from kschedx.diagnosis.explain.rejections.node_rows import name_or_count_nodes
 from kschedx.diagnosis.explain.remark import Remark, make_remark
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.karpenter import NodePool
@@ -74,7 +74,7 @@ class DrainHeldUp(NodeStateDiagnosis):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         budgets = evidence.snapshot.all(PodDisruptionBudget)
-        cordoned = nodes_in(State.CORDONED, evidence) if budgets else ()
+        cordoned = nodes_in_state(State.CORDONED, evidence) if budgets else ()
         if not cordoned:
             return None
         exhausted_budgets = BudgetIndex(
@@ -104,13 +104,13 @@ class DrainHeldUp(NodeStateDiagnosis):
             for view in evidence.cluster.nodes[node].pods
             if not is_one_per_node(view.pod) and not view.terminating
         ]
-        if not pods or not all(exhausted_budgets.of(pod) for pod in pods):
+        if not pods or not all(exhausted_budgets.covering(pod) for pod in pods):
             return None
         # Prefer a budget that also covers the Pending pod, because that is a deadlock.
-        budgets_of_pending_pod = exhausted_budgets.of(evidence.pod)
-        blocking_budgets = [key for pod in pods for key in exhausted_budgets.of(pod)]
+        budgets_of_pending_pod = exhausted_budgets.covering(evidence.pod)
+        blocking_budgets = [key for pod in pods for key in exhausted_budgets.covering(pod)]
         budget = min(blocking_budgets, key=lambda key: key not in budgets_of_pending_pod)
-        protected_pods = tuple(pod.key for pod in pods if budget in exhausted_budgets.of(pod))
+        protected_pods = tuple(pod.key for pod in pods if budget in exhausted_budgets.covering(pod))
         return cls((node,), budget, protected_pods, budget in budgets_of_pending_pod)
 
     def node_state(self, evidence: Evidence) -> str:
@@ -146,10 +146,10 @@ class UnhealthyNodes(NodeStateDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        unhealthy = nodes_in(State.UNHEALTHY, evidence)
+        unhealthy = nodes_in_state(State.UNHEALTHY, evidence)
         if not unhealthy:
             return None
-        keys_by_node = {node: taint_keys(node, evidence) for node in unhealthy}
+        keys_by_node = {node: untolerated_taint_keys(node, evidence) for node in unhealthy}
         for key, trouble in TROUBLES.items():  # the most severe problem comes first
             nodes = tuple(node for node, keys in keys_by_node.items() if key in keys)
             if not nodes:
@@ -161,28 +161,30 @@ class UnhealthyNodes(NodeStateDiagnosis):
             return cls(nodes, key, f"{condition.type}={condition.status}", seconds)
         return None
 
-    def is_new(self, evidence: Evidence) -> bool:
+    def have_just_joined(self, evidence: Evidence) -> bool:
         """Return whether the nodes are not ready only because they have just joined."""
-        age = node_age(self.nodes, evidence)
+        age = newest_node_age(self.nodes, evidence)
         return self.key == NOT_READY and age is not None and 0 < age <= AGENT_SECONDS
 
     def node_state(self, evidence: Evidence) -> str:
-        return TROUBLES[self.key].words
+        return TROUBLES[self.key].description
 
     def shared_reason(self, evidence: Evidence) -> str:
-        return f"it needs nodes that are {TROUBLES[self.key].words}"
+        return f"it needs nodes that are {TROUBLES[self.key].description}"
 
     def state_rows(self, evidence: Evidence) -> Iterator[Row]:
         # If the time of the snapshot is not known, `seconds` is only a lower bound.
         bound = "" if evidence.snapshot.taken_at else "at least "
         since = f" for {bound}{format_duration(self.seconds)}" if self.seconds else ""
-        example = self.agree("", f", for example on {self.nodes[0]}")
+        example = self.singular_or_plural("", f", for example on {self.nodes[0]}")
         if self.condition:
             yield Row(Label.FOUND, f"condition {self.condition}{since}{example}")
         yield Row(Label.FOUND, f"taint {self.key}")
 
     def recovery(self, evidence: Evidence) -> str:
-        return f"{self.any_node} {'is Ready' if self.is_new(evidence) else 'has recovered'}"
+        return (
+            f"{self.any_node} {'is Ready' if self.have_just_joined(evidence) else 'has recovered'}"
+        )
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
@@ -223,7 +225,7 @@ class CordonedNodes(NodeStateDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        nodes = nodes_in(State.CORDONED, evidence)
+        nodes = nodes_in_state(State.CORDONED, evidence)
         return cls(nodes) if nodes else None
 
     def node_state(self, evidence: Evidence) -> str:
@@ -231,7 +233,7 @@ class CordonedNodes(NodeStateDiagnosis):
 
     def state_rows(self, evidence: Evidence) -> Iterator[Row]:
         if all(is_dedicated_control_plane(node, evidence.cluster) for node in self.nodes):
-            role = self.agree("is a control-plane node", "are control-plane nodes")
+            role = self.singular_or_plural("is a control-plane node", "are control-plane nodes")
             yield Row(Label.NODES, f"{self.names} {role}")
 
     def recovery(self, evidence: Evidence) -> str:
@@ -252,8 +254,13 @@ class LeavingNodes(NodeStateDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        nodes = nodes_in(State.LEAVING, evidence)
-        keys = (key for node in nodes for key in taint_keys(node, evidence) if key in LEAVING)
+        nodes = nodes_in_state(State.LEAVING, evidence)
+        keys = (
+            key
+            for node in nodes
+            for key in untolerated_taint_keys(node, evidence)
+            if key in LEAVING
+        )
         return cls(nodes, tuple(dict.fromkeys(keys))) if nodes else None
 
     def node_state(self, evidence: Evidence) -> str:
@@ -261,8 +268,8 @@ class LeavingNodes(NodeStateDiagnosis):
 
     def state_rows(self, evidence: Evidence) -> Iterator[Row]:
         for key in self.keys:
-            nodes = [node for node in self.nodes if key in taint_keys(node, evidence)]
-            where = f" on {named_or_counted(nodes, evidence)}" if len(self.keys) > 1 else ""
+            nodes = [node for node in self.nodes if key in untolerated_taint_keys(node, evidence)]
+            where = f" on {name_or_count_nodes(nodes, evidence)}" if len(self.keys) > 1 else ""
             yield Row(Label.FOUND, f"taint {key}{where}: {LEAVING[key]}")
 
     def recovery(self, evidence: Evidence) -> str:
@@ -287,7 +294,7 @@ class NoNetworkPlugin(NodeStateDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        nodes = nodes_in(State.NO_NETWORK, evidence)
+        nodes = nodes_in_state(State.NO_NETWORK, evidence)
         if not nodes:
             return None
         actor = evidence.actor(Need(NeedKind.NETWORK, "", nodes))
@@ -306,16 +313,20 @@ class NoNetworkPlugin(NodeStateDiagnosis):
 
     def needs_no_plugin(self, evidence: Evidence) -> bool:
         """Return whether the pod uses the node's network, and the not-ready taint keeps it out."""
-        return evidence.pod.spec.host_network and NOT_READY in taint_keys(self.nodes[0], evidence)
+        return evidence.pod.spec.host_network and NOT_READY in untolerated_taint_keys(
+            self.nodes[0], evidence
+        )
 
-    def may_install(self, evidence: Evidence) -> bool:
+    def may_install_plugin(self, evidence: Evidence) -> bool:
         """Return whether the Pending pod may itself be what installs the network plugin.
 
         That is so if it belongs to the plugin, or if no plugin was found and the pod uses
         hostNetwork.
         """
         actor = self.actor(evidence)
-        return actor.is_asker or (actor.program is None and self.needs_no_plugin(evidence))
+        return actor.includes_waiting_pod or (
+            actor.program is None and self.needs_no_plugin(evidence)
+        )
 
     def node_state(self, evidence: Evidence) -> str:
         return "not ready for lack of a network plugin"
@@ -331,7 +342,7 @@ class NoNetworkPlugin(NodeStateDiagnosis):
             yield Row(Label.FOUND, "no pod of a well-known network plugin")
 
     def recovery(self, evidence: Evidence) -> str:
-        if self.agent_state == ActorState.ABSENT or self.may_install(evidence):
+        if self.agent_state == ActorState.ABSENT or self.may_install_plugin(evidence):
             return ""
         return f"the network plugin works on {self.any_node}"
 
@@ -357,14 +368,16 @@ class StartupTaint(NodeStateDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        starting = nodes_in(State.STARTING, evidence)
+        starting = nodes_in_state(State.STARTING, evidence)
         if not starting:
             return None
-        keys = [key for key in taint_keys(starting[0], evidence) if is_startup_taint(key)]
+        keys = [
+            key for key in untolerated_taint_keys(starting[0], evidence) if is_startup_taint(key)
+        ]
         # The cloud provider's taint goes first, because other agents wait for its removal too.
         key = UNINITIALIZED if UNINITIALIZED in keys else keys[0]
-        nodes = tuple(node for node in starting if key in taint_keys(node, evidence))
-        age = node_age(nodes, evidence)
+        nodes = tuple(node for node in starting if key in untolerated_taint_keys(node, evidence))
+        age = newest_node_age(nodes, evidence)
         agent_state, agent_pod = evidence.actor(Need(NeedKind.TAINT, key, nodes, age)).facts
         return cls(nodes, key, agent_state, agent_pod, age)
 
@@ -373,7 +386,7 @@ class StartupTaint(NodeStateDiagnosis):
         return Need(NeedKind.TAINT, self.key, self.nodes, self.node_age_seconds)
 
     @property
-    def is_absent(self) -> bool:
+    def is_agent_absent(self) -> bool:
         """Whether the cluster has no agent that would remove the taint."""
         return self.agent_state == ActorState.ABSENT
 
@@ -383,9 +396,9 @@ class StartupTaint(NodeStateDiagnosis):
         That is so if the taint is overdue, its key is not well known, and no workload is linked to
         it by its name or by a toleration.
         """
-        return self.is_absent and not evidence.actor(self.need).known.name
+        return self.is_agent_absent and not evidence.actor(self.need).known.name
 
-    def source(self, evidence: Evidence) -> str:
+    def describe_taint_source(self, evidence: Evidence) -> str:
         """Name the setting that gives new nodes the taint, such as a field of a NodePool."""
         pool_name = evidence.cluster.nodes[self.nodes[0]].labels.get(NODE_POOL)
         if pool_name is None:
@@ -408,19 +421,19 @@ class StartupTaint(NodeStateDiagnosis):
     def reason(self, evidence: Evidence) -> str:
         if not self.is_left_behind(evidence):
             return super().reason(evidence)
-        verb = self.agree("has", "have")
+        verb = self.singular_or_plural("has", "have")
         problem = f"still {verb} the startup taint {self.key}, whose agent was not found"
-        return clause_on(self.nodes, problem, evidence)
+        return describe_node_problem(self.nodes, problem, evidence)
 
     def node_state(self, evidence: Evidence) -> str:
         agent = evidence.actor(self.need).name
-        suffix = ", which has no pod" if self.need.overdue and self.is_absent else ""
+        suffix = ", which has no pod" if self.need.overdue and self.is_agent_absent else ""
         return f"still waiting for {agent}{suffix}"
 
     def state_rows(self, evidence: Evidence) -> Iterator[Row]:
         if self.is_left_behind(evidence):
             age = format_duration(self.node_age_seconds or 0)
-            newest_node = self.agree("the node", "the newest of these nodes")
+            newest_node = self.singular_or_plural("the node", "the newest of these nodes")
             yield Row(Label.FOUND, f"{newest_node} joined {age} ago")
             yield Row(
                 Label.FOUND, "no agent with a similar name, or with a toleration that names it"
@@ -430,7 +443,7 @@ class StartupTaint(NodeStateDiagnosis):
         milestone = "works there" if actor.known.per_node else "has initialized the node"
         yield Row(Label.FOUND, f"taint {self.key}, which stays until {actor.name} {milestone}")
         if self.node_age_seconds and not self.need.overdue:
-            newest_node = self.agree(self.names, "the newest of these nodes")
+            newest_node = self.singular_or_plural(self.names, "the newest of these nodes")
             yield Row(
                 Label.NODES, f"{newest_node} joined {format_duration(self.node_age_seconds)} ago"
             )

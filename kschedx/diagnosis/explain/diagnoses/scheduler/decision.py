@@ -33,7 +33,7 @@ def early_causes(evidence: Evidence) -> tuple[Cause, ...]:
     return verdict.causes if verdict is not None else ()
 
 
-def fitting_nodes(evidence: Evidence) -> str:
+def describe_fitting_nodes(evidence: Evidence) -> str:
     """Return words for the nodes that the pod fits, such as "all 3 nodes" or "n1 and n2"."""
     attempt = evidence.attempt
     nodes = attempt.feasible or attempt.winners
@@ -44,10 +44,10 @@ def fitting_nodes(evidence: Evidence) -> str:
 
 def fits_row(evidence: Evidence) -> Row:
     """Return the Nodes row of a pod that fits in the replay."""
-    return Row(Label.NODES, f"it fits {fitting_nodes(evidence)}", is_replayed=True)
+    return Row(Label.NODES, f"it fits {describe_fitting_nodes(evidence)}", is_replayed=True)
 
 
-def if_tried(evidence: Evidence, condition: str) -> Iterator[Row]:
+def rows_if_tried(evidence: Evidence, condition: str) -> Iterator[Row]:
     """Yield a row on what would happen if the scheduler tried a pod that it skips.
 
     `condition` opens the sentence, as in "without the gate, it would fit n1". Nothing is yielded
@@ -57,14 +57,14 @@ def if_tried(evidence: Evidence, condition: str) -> Iterator[Row]:
     if tried is None:
         return
     if tried.attempt.winners:
-        text = f"{condition}, it would fit {fitting_nodes(tried)}"
+        text = f"{condition}, it would fit {describe_fitting_nodes(tried)}"
         yield Row(Label.NODES, text, is_replayed=True)
     elif tried.situation is not Situation.NOT_CHECKED:
         text = f"{condition}, it stays Pending: {evidence.reason_if_tried}"
         yield Row(Label.THEN, text, is_replayed=True)
 
 
-def decision(evidence: Evidence) -> Need:
+def scheduler_need(evidence: Evidence) -> Need:
     """Return the `Need` that says that the pod waits for a decision of its scheduler.
 
     The need has a waiting time, and so can become overdue, only if the scheduler has never tried
@@ -77,10 +77,10 @@ def decision(evidence: Evidence) -> Need:
 
 def scheduler_pod(evidence: Evidence) -> Pod | None:
     """Return the pod that runs the Pending pod's scheduler; None if none was found."""
-    return evidence.actor(decision(evidence)).pod
+    return evidence.actor(scheduler_need(evidence)).pod
 
 
-def event_rows(evidence: Evidence) -> Iterator[Row]:
+def scheduler_event_rows(evidence: Evidence) -> Iterator[Row]:
     """Yield the scheduler's newest event that says more than the pod's PodScheduled condition.
 
     Extenders and plugins often give their reason only in an event.

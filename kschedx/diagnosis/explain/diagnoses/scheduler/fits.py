@@ -17,11 +17,11 @@ from kschedx.base.record import replace
 from kschedx.base.words import format_count, join_few_names
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.scheduler.decision import (
-    decision,
-    event_rows,
     fits_row,
     recorded_origin,
     recorded_rows,
+    scheduler_event_rows,
+    scheduler_need,
     scheduler_pod,
 )
 from kschedx.diagnosis.explain.diagnoses.scheduler.recorded_reasons import ROOM_REASON
@@ -55,7 +55,7 @@ _NO_API_SERVER: Final = lazy_compile(
 """Matches an error that says that a request to the API server has got no answer."""
 
 
-def misses_pods(evidence: Evidence) -> bool:
+def may_lack_blocking_pods(evidence: Evidence) -> bool:
     """Return whether the scheduler blames other pods, and the input lacks some of the pods.
 
     The replay may then see room where the cluster has none.
@@ -90,7 +90,7 @@ class SchedulerDisagrees(Diagnosis):
         # With what-if changes, the replay is about another cluster than the recorded message.
         if evidence.situation is not Situation.FITS_NOW or evidence.snapshot.has_what_if_changes:
             return None
-        recorded = evidence.recorded if quoted_reason(evidence.pod) else None
+        recorded = evidence.recorded_message if quoted_reason(evidence.pod) else None
         # A nominated pod still has the message from before its preemption. `batch` is set for a
         # batch scheduler, such as Volcano.
         if recorded is None or evidence.attempt.by_nomination or evidence.attempt.batch is not None:
@@ -130,7 +130,7 @@ class SchedulerDisagrees(Diagnosis):
             return "the scheduler could not reach the API server"
         if last_attempt_failed(evidence.pod):
             return "the scheduler's last attempt ended with an error"
-        if misses_pods(evidence):
+        if may_lack_blocking_pods(evidence):
             return "the scheduler finds other pods in its way, and the input lacks some pods"
         return (
             f"the replay chooses {join_few_names(self.nodes, 'or')}, "
@@ -138,17 +138,17 @@ class SchedulerDisagrees(Diagnosis):
         )
 
     def state(self, evidence: Evidence) -> str:
-        return "is Pending" if misses_pods(evidence) else super().state(evidence)
+        return "is Pending" if may_lack_blocking_pods(evidence) else super().state(evidence)
 
     def shared_reason(self, evidence: Evidence) -> str:
-        if misses_pods(evidence):
+        if may_lack_blocking_pods(evidence):
             return "pods that the input lacks may be in its way"
         result = "failed with an error" if last_attempt_failed(evidence.pod) else "refused it"
         return f"it fits now, but the scheduler last {result}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         yield from recorded_rows(evidence)
-        yield from event_rows(evidence)
+        yield from scheduler_event_rows(evidence)
         recorded_count = self.recorded_node_count
         actual_count = evidence.attempt.node_count
         if last_attempt_failed(evidence.pod):
@@ -161,27 +161,31 @@ class SchedulerDisagrees(Diagnosis):
                 Label.NODES,
                 f"the scheduler counted {recorded_count}, and the input has {actual_count}",
             )
-        if misses_pods(evidence):
+        if may_lack_blocking_pods(evidence):
             yield Row(Label.UNSURE, "it would fit, if only the pods in the input counted")
-        elif waited := waited_too_long(evidence):
+        elif waited := overdue_wait_seconds(evidence):
             yield _long_wait_row(waited)
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
-        yield decision(evidence)
+        yield scheduler_need(evidence)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        if misses_pods(evidence) or waited_too_long(evidence) or last_attempt_failed(evidence.pod):
+        if (
+            may_lack_blocking_pods(evidence)
+            or overdue_wait_seconds(evidence)
+            or last_attempt_failed(evidence.pod)
+        ):
             return None
         return waiting_outlook("the scheduler tries again, within five minutes")
 
 
-def waited_too_long(evidence: Evidence) -> int:
+def overdue_wait_seconds(evidence: Evidence) -> int:
     """Return the seconds that the pod has waited, if the scheduler must have retried it; else 0.
 
     The time counts from when the pod and the nodes that the replay chooses for it all existed.
     """
     chosen_nodes = (evidence.cluster.nodes[name].node for name in evidence.attempt.winners)
-    seconds = evidence.lasted(chosen_nodes)
+    seconds = evidence.seconds_together_with(chosen_nodes)
     # A changed copy of the pod, such as one without its scheduling gate, has never waited.
     is_real_pod = evidence.snapshot.get(Pod, evidence.pod.key) is evidence.pod
     if seconds is not None and seconds > RETRY_SECONDS and is_real_pod:
@@ -248,7 +252,7 @@ class SchedulerOutdated(Diagnosis):
         disagreement = SchedulerDisagrees.recognize(evidence)
         if disagreement is None:
             return None
-        recorded = evidence.recorded
+        recorded = evidence.recorded_message
         if recorded is None or not recorded.node_count:
             return None
         nodes = [view.node for view in evidence.cluster.nodes.values()]
@@ -288,7 +292,7 @@ class SchedulerOutdated(Diagnosis):
             )
             text = f"all nodes had been {state} for at least {span} when it last refused the pod"
         else:
-            recorded = evidence.recorded
+            recorded = evidence.recorded_message
             assert recorded is not None
             counted_nodes = format_count(recorded.node_count, "node")
             count = len(evidence.cluster.nodes)
@@ -348,7 +352,7 @@ class SchedulerSilent(Diagnosis):
         pod = evidence.pod
         if evidence.situation is not Situation.FITS_NOW or pod.status.nominated_node_name:
             return None
-        if not decision(evidence).overdue or _is_binding_volumes(evidence):
+        if not scheduler_need(evidence).overdue or _is_binding_volumes(evidence):
             return None
         scheduler = scheduler_pod(evidence)
         key = scheduler.key if scheduler else ""
@@ -379,7 +383,7 @@ class SchedulerSilent(Diagnosis):
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         # A scheduler that handles newer pods is running, so do not blame it for being overdue.
-        yield replace(decision(evidence), certain=not self.handles_newer_pods)
+        yield replace(scheduler_need(evidence), certain=not self.handles_newer_pods)
 
 
 def _is_binding_volumes(evidence: Evidence) -> bool:
@@ -452,10 +456,10 @@ class FitsNow(Diagnosis):
             yield Row(Label.NODES, text, is_replayed=True)
         if attempt.by_nomination:
             yield Row(Label.NODES, f"it is nominated for {self.nodes[0]}, which is tried first")
-        if waited := waited_too_long(evidence):
+        if waited := overdue_wait_seconds(evidence):
             yield _long_wait_row(waited)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         is_real = evidence.pod.metadata.uid and not evidence.snapshot.has_what_if_changes
-        is_attempt_expected = is_real and not waited_too_long(evidence)
+        is_attempt_expected = is_real and not overdue_wait_seconds(evidence)
         return waiting_outlook("the scheduler's next attempt") if is_attempt_expected else None

@@ -17,16 +17,16 @@ from kschedx.base.words import (
 )
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.scheduler.decision import (
+    describe_fitting_nodes,
     early_causes,
-    fitting_nodes,
-    if_tried,
+    rows_if_tried,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waiting_outlook
 from kschedx.diagnosis.explain.remark import Remark, make_remark
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.events import Reported
+from kschedx.model.cluster.events import ReportedMessage
 from kschedx.model.cluster.kube_gangs import count_members, gang_of
 from kschedx.model.cluster.needs import Need, NeedKind
 from kschedx.model.cluster.ownership import workload_kind
@@ -88,7 +88,7 @@ class Gated(Diagnosis):
             )
 
     @property
-    def known(self) -> Gate | None:
+    def first_known_gate(self) -> Gate | None:
         """What kschedx knows about the pod's first well-known gate; None if it has none."""
         return _first_known_gate(self.gates)
 
@@ -97,17 +97,19 @@ class Gated(Diagnosis):
         return f"scheduling {noun_and_names('gate', self.gates)}"
 
     def reason(self, evidence: Evidence) -> str:
-        gate = self.known
+        gate = self.first_known_gate
         if gate is None:
             return f"it waits for the {self._gates_phrase}"
         suffix = ", but names no queue" if self.missing_label else ""
         return f"it waits for {gate.holder} to {gate.action}{suffix}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        if gate := self.known:
+        if gate := self.first_known_gate:
             yield Row(Label.FOUND, f"it has the {self._gates_phrase}")
             yield from self._queue_rows(gate, evidence.pod)
-        yield from if_tried(evidence, f"without the {inflect(len(self.gates), 'gate', 'gates')}")
+        yield from rows_if_tried(
+            evidence, f"without the {inflect(len(self.gates), 'gate', 'gates')}"
+        )
 
     def needs(self, evidence: Evidence) -> Iterable[Need]:
         return (Need(NeedKind.GATE, gate) for gate in self.gates)
@@ -216,7 +218,7 @@ class GangNotChecked(Diagnosis):
         return None if gang is None else cls(gang.name, gang.min_count)
 
     def reason(self, evidence: Evidence) -> str:
-        return f"alone it fits {fitting_nodes(evidence)}, but its gang was not checked"
+        return f"alone it fits {describe_fitting_nodes(evidence)}, but its gang was not checked"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         gang = gang_of(evidence.pod, evidence.snapshot)
@@ -225,5 +227,5 @@ class GangNotChecked(Diagnosis):
         else:
             yield Row(Label.UNSURE, f"{self.group} was not read, and may need other pods to fit")
         if gang is not None and gang.condition:
-            quote = Reported.of(reason="", message=gang.condition).quote
+            quote = ReportedMessage.of(reason="", message=gang.condition).quote
             yield Row(Label.REPORTED, f'"{quote}"')

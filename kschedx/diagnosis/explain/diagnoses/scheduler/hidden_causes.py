@@ -34,7 +34,7 @@ If users can see that pod, they run the control plane themselves, as with kubead
 
 def replica_on_every_node(evidence: Evidence) -> Iterator[ShownState]:
     """Yield a state if the pod's anti-affinity excludes as many nodes as the scheduler counts."""
-    recorded = evidence.recorded
+    recorded = evidence.recorded_message
     anti_affinity = evidence.attempt.pod.affinity.required_anti
     terms = [term for term in anti_affinity if term.topology_key == HOSTNAME]
     if recorded is None or not terms or evidence.cluster.nodes:
@@ -51,7 +51,7 @@ def replica_on_every_node(evidence: Evidence) -> Iterator[ShownState]:
     if not node_count or node_count != recorded.node_count:
         return
     nodes = inflect(node_count, "the only node", f"each of the {node_count} nodes")
-    names = evidence.names(pod.key for pod in avoided_pods)
+    names = evidence.join_short_names(pod.key for pod in avoided_pods)
     yield ShownState(
         f"its anti-affinity excludes {nodes}",
         (Row(Label.FOUND, f"a pod that its anti-affinity selects on {nodes}: {names}"),),
@@ -60,7 +60,7 @@ def replica_on_every_node(evidence: Evidence) -> Iterator[ShownState]:
     )
 
 
-def nodes_in_vain(evidence: Evidence) -> Iterator[ShownState]:
+def nominated_in_vain(evidence: Evidence) -> Iterator[ShownState]:
     """Yield a state if Karpenter has expected the pod on one node after another, in vain.
 
     Karpenter sends a Nominated event that names the node or NodeClaim that it plans for a pod.
@@ -95,7 +95,7 @@ def no_network_plugin(evidence: Evidence) -> Iterator[ShownState]:
 
     This is the state of a new kubeadm cluster until a network plugin is installed.
     """
-    recorded = evidence.recorded
+    recorded = evidence.recorded_message
     pods = evidence.snapshot.all(Pod).values()
     if recorded is None or not all(NOT_READY in reason.text for reason in recorded.reasons):
         return

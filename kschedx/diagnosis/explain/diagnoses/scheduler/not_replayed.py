@@ -19,23 +19,23 @@ from kschedx.diagnosis.explain.diagnoses.scheduler.decision import (
 )
 from kschedx.diagnosis.explain.diagnoses.scheduler.hidden_causes import (
     no_network_plugin,
-    nodes_in_vain,
+    nominated_in_vain,
     replica_on_every_node,
 )
 from kschedx.diagnosis.explain.diagnoses.scheduler.recorded_reasons import (
     CLAIM_REASON,
-    beyond_every_node,
     recorded_preemption_rows,
+    resources_exceeding_every_node,
 )
 from kschedx.diagnosis.explain.diagnoses.scheduler.shown_states import (
     ShownState,
-    gated,
-    nominated,
-    selected_nodes,
-    unready_nodes,
-    untried,
+    find_gate,
+    find_nomination,
+    find_tainted_selected_nodes,
+    find_unready_nodes,
+    find_untried_pod,
 )
-from kschedx.diagnosis.explain.diagnoses.storage.shown_claims import shown_claims
+from kschedx.diagnosis.explain.diagnoses.storage.shown_claims import pending_claim_states
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.outlook import Outlook
 from kschedx.diagnosis.explain.reported.recorded import RecordedMessage, recorded_message
@@ -45,7 +45,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import PODS
 from kschedx.model.cluster.claims import named_claims
 from kschedx.model.cluster.daemon_pods import target_node_of
-from kschedx.model.cluster.events import Reported, events_of
+from kschedx.model.cluster.events import ReportedMessage, events_of
 from kschedx.model.cluster.host_ports import ports_overlap
 from kschedx.model.cluster.statements import Origin
 from kschedx.model.cluster.units import Unit
@@ -61,15 +61,15 @@ _MAX_REASONS: Final = 3
 """The number of the scheduler's reasons that are shown without --details."""
 _PORT_CONFLICT_REASON: Final = "node(s) didn't have free ports for the requested pod ports"
 _STATE_FINDERS_FOR_TEXT: Final = (
-    nominated,
-    gated,
-    untried,
-    shown_claims,
-    unready_nodes,
-    selected_nodes,
+    find_nomination,
+    find_gate,
+    find_untried_pod,
+    pending_claim_states,
+    find_unready_nodes,
+    find_tainted_selected_nodes,
     replica_on_every_node,
     no_network_plugin,
-    nodes_in_vain,
+    nominated_in_vain,
 )
 """The functions that look for a `ShownState` in pasted output of kubectl. The first find wins."""
 
@@ -97,15 +97,15 @@ class NotReplayed(Diagnosis):
     def known_reason(self, evidence: Evidence) -> str:
         """Return the headline's clause from a `ShownState` or the scheduler's message; or ""."""
         shown = shown_state(evidence)
-        recorded = evidence.recorded
+        recorded = evidence.recorded_message
         if shown and shown.reason:
             return shown.reason
         return f"its scheduler reports {recorded.summary}" if recorded and recorded.reasons else ""
 
-    def translation(self, evidence: Evidence) -> Iterator[Row]:
+    def message_rows(self, evidence: Evidence) -> Iterator[Row]:
         """Yield rows with the scheduler's reasons in plain words, and the facts behind them."""
         shown = shown_state(evidence)
-        recorded = evidence.recorded
+        recorded = evidence.recorded_message
         replaces_message = (
             shown is not None and shown.reason and shown.rows and not shown.keeps_message
         )
@@ -175,7 +175,7 @@ class NodesNotRead(NotReplayed):
         return "neither nodes nor a message of the scheduler were read"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        yield from self.translation(evidence)
+        yield from self.message_rows(evidence)
         if self.port_holders:
             key, (port, node) = next(iter(_port_holders(evidence).items()))
             yield Row(Label.USED_BY, f"pod {evidence.name(key)} holds host port {port} on {node}")
@@ -222,7 +222,7 @@ class FieldsNotRead(NotReplayed):
         return self.known_reason(evidence) or "the input does not show why"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        yield from self.translation(evidence)
+        yield from self.message_rows(evidence)
         if not (self.reasons or evidence.pod.spec.node_name or shown_state(evidence)):
             yield Row(Label.FOUND, "no message of a scheduler about it")
         if warning := _best_warning(evidence):
@@ -245,7 +245,7 @@ def shown_state(evidence: Evidence) -> ShownState | None:
     return None
 
 
-def _best_warning(evidence: Evidence) -> Reported | None:
+def _best_warning(evidence: Evidence) -> ReportedMessage | None:
     """Return the Warning that best explains a pod on a node; None without a node or a Warning.
 
     This is the newest Warning, unless an older one about the same problem names a known error.
@@ -274,7 +274,9 @@ def _resource_rows(recorded: RecordedMessage, evidence: Evidence) -> Iterator[Ro
     short_resources = sorted(set(recorded.short_resources) - {PODS})
     yield from _request_rows(short_resources, evidence)
     # Extended resources, whose names have a slash, are left out.
-    oversized = [name for name in beyond_every_node(recorded, evidence) if "/" not in name]
+    oversized = [
+        name for name in resources_exceeding_every_node(recorded, evidence) if "/" not in name
+    ]
     if oversized:
         yield Row(Label.NEEDS, f"more {join_names(oversized)} than each of these nodes has in all")
     elif len(evidence.cluster.nodes) == 1 and not evidence.pod.status.nominated_node_name:

@@ -15,11 +15,11 @@ from kschedx.base.words import inflect, join_few_names, join_names
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.foreign_rules import ForeignRule
 from kschedx.diagnosis.explain.diagnoses.scheduler.decision import (
-    decision,
     early_causes,
-    event_rows,
-    if_tried,
     recorded_rows,
+    rows_if_tried,
+    scheduler_event_rows,
+    scheduler_need,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waiting_outlook
@@ -32,15 +32,15 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, MEMORY
 from kschedx.model.api.storage import PersistentVolumeClaim, StorageClass
 from kschedx.model.cluster.claims import claim_name, storage_class_name, volume_of
-from kschedx.model.cluster.events import Reported, latest_event
+from kschedx.model.cluster.events import ReportedMessage, latest_event
 from kschedx.model.cluster.needs import Need
 from kschedx.model.cluster.ownership import is_one_per_node
 from kschedx.model.cluster.programs import programs_of
 from kschedx.model.ecosystem.node_kinds import (
-    BY_MEANING,
     EFS_DRIVER,
-    RESTRICTIONS,
-    SCHEDULER,
+    FARGATE_RESTRICTIONS,
+    FARGATE_SCHEDULER,
+    RESTRICTION_BY_MEANING,
 )
 from kschedx.model.ecosystem.schedulers import (
     DEFAULT_NAME,
@@ -72,7 +72,7 @@ class FargateRefuses(Diagnosis):
     def recognize(cls, evidence: Evidence) -> Self | None:
         if evidence.situation is not Situation.SCHEDULER_NOT_SERVED:
             return None
-        if evidence.pod.spec.scheduler_name != SCHEDULER:  # the name of Fargate's scheduler
+        if evidence.pod.spec.scheduler_name != FARGATE_SCHEDULER:  # the name of Fargate's scheduler
             return None
         restrictions = list(unsupported_by_fargate(evidence))
         if refusal := _fargate_refusal(evidence):
@@ -82,11 +82,11 @@ class FargateRefuses(Diagnosis):
         return cls(tuple(dict.fromkeys(restrictions))) if restrictions else None
 
     def reason(self, evidence: Evidence) -> str:
-        return RESTRICTIONS[self.restrictions[0]].cause
+        return FARGATE_RESTRICTIONS[self.restrictions[0]].cause
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        if "profile" in self.restrictions or not evidence.exists:
-            yield Row(Label.NEEDS, f"Fargate, as its schedulerName is {SCHEDULER}")
+        if "profile" in self.restrictions or not evidence.pod_exists:
+            yield Row(Label.NEEDS, f"Fargate, as its schedulerName is {FARGATE_SCHEDULER}")
         else:
             yield Row(Label.NEEDS, "Fargate and no other node, as a Fargate profile matched it")
         if "size" in self.restrictions:
@@ -100,7 +100,7 @@ class FargateRefuses(Diagnosis):
                 yield Row(Label.NEEDS, join_names(amounts))
         # The headline has the first restriction. Show up to two more.
         for code in self.restrictions[1:3]:
-            yield Row(Label.THEN, RESTRICTIONS[code].cause)
+            yield Row(Label.THEN, FARGATE_RESTRICTIONS[code].cause)
         refusal = _fargate_refusal(evidence)
         if refusal is not None and refusal.is_verbatim:
             yield Row.of(Label.REPORTED, refusal.summary(evidence.cluster.calendar))
@@ -112,14 +112,16 @@ class FargateRefuses(Diagnosis):
         return None  # the webhook that sets the scheduler and the priority is part of EKS
 
 
-def _restrictions_in_message(refusal: Reported, found_in_spec: Collection[str]) -> list[str]:
+def _restrictions_in_message(refusal: ReportedMessage, found_in_spec: Collection[str]) -> list[str]:
     """Return the codes of the restrictions that Fargate's own message names.
 
     Of several codes for the same problem with a volume, only the most specific one is wanted. So a
     vague code is left out if the message or `found_in_spec` has a better one.
     """
     codes = [
-        BY_MEANING[phrase.meaning] for phrase in refusal.phrases if phrase.meaning in BY_MEANING
+        RESTRICTION_BY_MEANING[phrase.meaning]
+        for phrase in refusal.phrases
+        if phrase.meaning in RESTRICTION_BY_MEANING
     ]
     if "ebs" in found_in_spec or "storage" in found_in_spec:
         return [code for code in codes if code not in ("unbound-claim", "volume")]
@@ -131,7 +133,7 @@ def _restrictions_in_message(refusal: Reported, found_in_spec: Collection[str]) 
 def unsupported_by_fargate(evidence: Evidence) -> Iterator[str]:
     """Yield the codes of Fargate's restrictions that the pod's own spec and claims violate.
 
-    The codes are keys of `RESTRICTIONS`.
+    The codes are keys of `FARGATE_RESTRICTIONS`.
     """
     pod = evidence.pod
     if is_one_per_node(pod):
@@ -162,14 +164,14 @@ def _storage_driver(claim_key: str, snapshot: Snapshot) -> str:
     return storage_class.provisioner if storage_class is not None else ""
 
 
-def _fargate_refusal(evidence: Evidence) -> Reported | None:
+def _fargate_refusal(evidence: Evidence) -> ReportedMessage | None:
     """Return the event or condition with which Fargate has refused the pod; or else None."""
     if event := latest_event(evidence.snapshot, evidence.pod, "FailedScheduling"):
         return event
     condition = evidence.pod.condition("PodScheduled")
     if condition is None or condition.status != "False" or not condition.message:
         return None
-    return Reported.of_condition(evidence.pod, condition)
+    return ReportedMessage.of_condition(evidence.pod, condition)
 
 
 class OtherScheduler(Diagnosis):
@@ -201,7 +203,7 @@ class OtherScheduler(Diagnosis):
         is_manifest_for_known = pod.spec.scheduler_name in SCHEDULERS and not pod.metadata.uid
         if not _was_refused(evidence) and not is_manifest_for_known:
             return None
-        return cls(pod.spec.scheduler_name, _queue_of(pod), named_by(pod, *GANG_KEYS))
+        return cls(pod.spec.scheduler_name, _queue_of(pod), label_or_annotation(pod, *GANG_KEYS))
 
     def state(self, evidence: Evidence) -> str:
         return "is Pending" if evidence.pod.metadata.uid else "may be Pending"
@@ -214,21 +216,21 @@ class OtherScheduler(Diagnosis):
         return f"its scheduler {self.scheduler_name} has refused it"
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
-        yield decision(evidence)
+        yield scheduler_need(evidence)
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        yield from event_rows(evidence)
+        yield from scheduler_event_rows(evidence)
         yield from recorded_rows(evidence)
         if self.gang:
             yield Row(Label.NEEDS, f"room for all pods of gang {self.gang} at once")
-        if ahead := self.ahead(evidence):
+        if ahead := self.ahead_in_queue(evidence):
             verb = inflect(len(ahead), "waits", "wait")
             yield Row(Label.FOUND, f"the older {join_few_names(ahead)} {verb} too")
-        yield from if_tried(evidence, "with kube-scheduler")
+        yield from rows_if_tried(evidence, "with kube-scheduler")
         if _was_refused(evidence):
             yield Row(Label.UNSURE, f"kschedx does not replay {self.scheduler_name}")
 
-    def ahead(self, evidence: Evidence) -> list[str]:
+    def ahead_in_queue(self, evidence: Evidence) -> list[str]:
         """Return the gangs and workloads that have waited longer in the same queue, oldest first.
 
         The list is empty for a pod that names neither a queue nor a gang.
@@ -260,7 +262,7 @@ def _was_refused(evidence: Evidence) -> bool:
     return bool(quoted_reason(evidence.pod))
 
 
-def named_by(pod: Pod, *keys: str) -> str:
+def label_or_annotation(pod: Pod, *keys: str) -> str:
     """Return the value of the first of `keys` that the pod has as a label or annotation, or ""."""
     values = (pod.labels.get(key) or pod.metadata.annotations.get(key) for key in keys)
     return next(filter(None, values), "")
@@ -270,12 +272,12 @@ def _queue_of(pod: Pod) -> str:
     """Return the queue that the pod's labels or annotations name; "" if there is none."""
     scheduler = SCHEDULERS.get(pod.spec.scheduler_name)
     queue_label = scheduler.queue_label if isinstance(scheduler, Independent) else ""
-    return named_by(pod, queue_label, *QUEUE_KEYS)
+    return label_or_annotation(pod, queue_label, *QUEUE_KEYS)
 
 
 def _gang_or_workload_of(pod: Pod, evidence: Evidence) -> str:
     """Return the pod's gang, such as "gang train", or else its workload."""
-    gang = named_by(pod, *GANG_KEYS)
+    gang = label_or_annotation(pod, *GANG_KEYS)
     if not gang:
         return evidence.workload_of(pod)
     name = evidence.name(f"{pod.namespace}/{gang}")
@@ -312,7 +314,9 @@ class UnknownScheduler(Diagnosis):
         if any(pod.spec.node_name and pod.spec.scheduler_name == name for pod in pods):
             return cls(name, "", in_use=True)
         other_names = {*(pod.spec.scheduler_name for pod in pods), *cause.served} - {name, ""}
-        similar = _meant(name, other_names) or _meant(name, WELL_KNOWN)
+        similar = _likely_intended_scheduler(name, other_names) or _likely_intended_scheduler(
+            name, WELL_KNOWN
+        )
         # The name is no typo if something in the cluster, such as a Deployment, is named after it.
         programs = programs_of(evidence.snapshot) if similar else ()
         is_installed = any(program.name.startswith(name) for program in programs)
@@ -352,11 +356,11 @@ class UnknownScheduler(Diagnosis):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         name = self.scheduler_name
-        is_found = self.similar or evidence.actor(decision(evidence)).program is not None
+        is_found = self.similar or evidence.actor(scheduler_need(evidence)).program is not None
         if not (self.in_use or is_found):
             yield Row(Label.FOUND, f"{name} has placed no pod in the input")
         if self.similar in ("", DEFAULT_NAME):
-            yield from if_tried(evidence, "with the default scheduler")
+            yield from rows_if_tried(evidence, "with the default scheduler")
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         if self.similar:
@@ -365,7 +369,7 @@ class UnknownScheduler(Diagnosis):
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         if not self.similar:
-            need = decision(evidence)
+            need = scheduler_need(evidence)
             # Blame the scheduler for being overdue only if it was found in the cluster.
             yield replace(need, certain=evidence.actor(need).program is not None)
 
@@ -374,7 +378,7 @@ class UnknownScheduler(Diagnosis):
             yield MeantValue("schedulerName", self.scheduler_name, DEFAULT_NAME)
 
 
-def _meant(name: str, candidates: Iterable[str]) -> str:
+def _likely_intended_scheduler(name: str, candidates: Iterable[str]) -> str:
     """Return the one of `candidates` that the scheduler name seems to misspell; or ""."""
     if name == "kube-scheduler":
         return DEFAULT_NAME  # the program is kube-scheduler, but pods call it default-scheduler

@@ -37,7 +37,7 @@ The objects are named as in `kubectl get`. Nodes and pods are always needed, and
 """
 
 
-def beyond_every_node(recorded: RecordedMessage, evidence: Evidence) -> list[str]:
+def resources_exceeding_every_node(recorded: RecordedMessage, evidence: Evidence) -> list[str]:
     """Return the resources of which the pod requests more than any of its nodes has, even empty."""
     short_resources = [resource for resource in recorded.short_resources if resource != PODS]
     if len(short_resources) == 1 and recorded.no_eviction_helps:
@@ -62,7 +62,7 @@ def recorded_preemption_rows(evidence: Evidence) -> Iterator[Row]:
     The row is only a detail unless other pods are in the way, as nobody would otherwise expect
     preemption to help.
     """
-    recorded = evidence.recorded
+    recorded = evidence.recorded_message
     if recorded and recorded.preemption and not evidence.pod.status.nominated_node_name:
         lacks_room = any(re.search(ROOM_REASON, reason.text) for reason in recorded.reasons)
         yield Row(

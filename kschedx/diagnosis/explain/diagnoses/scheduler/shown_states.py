@@ -18,11 +18,11 @@ from kschedx.diagnosis.explain.reported.recorded import RecordedMessage, recorde
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.node import UNSCHEDULABLE
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.cluster.events import Reported
+from kschedx.model.cluster.events import ReportedMessage
 from kschedx.model.cluster.placement import untolerated_taints
 from kschedx.model.cluster.start_progress import node_readiness
 from kschedx.model.cluster.statements import Origin
-from kschedx.model.ecosystem.scheduler_advice import OWN_NODES, rank_of
+from kschedx.model.ecosystem.scheduler_advice import MEANT_FOR_POD, rank_of
 from kschedx.model.snapshot import unknown_fields as unknown
 
 
@@ -61,7 +61,7 @@ class ShownState(NamedTuple):
     """The key of the node's taint, or the claim's provisioner or StorageClass."""
 
 
-def nominated(evidence: Evidence) -> Iterator[ShownState]:
+def find_nomination(evidence: Evidence) -> Iterator[ShownState]:
     """Yield a state if the scheduler has nominated a node for the pod."""
     pod = evidence.pod
     node = pod.status.nominated_node_name
@@ -79,7 +79,7 @@ def nominated(evidence: Evidence) -> Iterator[ShownState]:
     )
 
 
-def gated(evidence: Evidence) -> Iterator[ShownState]:
+def find_gate(evidence: Evidence) -> Iterator[ShownState]:
     """Yield a state if a scheduling gate holds the pod."""
     condition = evidence.pod.condition("PodScheduled")
     if condition is not None and condition.reason == "SchedulingGated":
@@ -87,7 +87,7 @@ def gated(evidence: Evidence) -> Iterator[ShownState]:
         yield ShownState("a scheduling gate holds it", (), StateKind.GATED, origin)
 
 
-def untried(evidence: Evidence) -> Iterator[ShownState]:
+def find_untried_pod(evidence: Evidence) -> Iterator[ShownState]:
     """Yield a state if no scheduler has tried the pod."""
     pod = evidence.pod
     if pod.spec.node_name or pod.status.conditions:
@@ -104,10 +104,10 @@ def untried(evidence: Evidence) -> Iterator[ShownState]:
     )
 
 
-def unready_nodes(evidence: Evidence) -> Iterator[ShownState]:
+def find_unready_nodes(evidence: Evidence) -> Iterator[ShownState]:
     """Yield a state if the pod's own node is not Ready, or nodes that it may be waiting for."""
     nodes = evidence.cluster.nodes
-    recorded = evidence.recorded
+    recorded = evidence.recorded_message
     own_node = evidence.pod.spec.node_name
     names = [own_node] if own_node else list(nodes)
     unready = [
@@ -121,8 +121,8 @@ def unready_nodes(evidence: Evidence) -> Iterator[ShownState]:
     ready = next(condition for condition in first.status.conditions if condition.type == "Ready")
     rows: tuple[Row, ...] = ()
     if ready.message:
-        report = Reported.of_condition(first, ready)
-        text = f"{first.name} has {report.reason}{report.with_words}"
+        report = ReportedMessage.of_condition(first, ready)
+        text = f"{first.name} has {report.reason}{report.quote_suffix}"
         rows = (Row(Label.REPORTED, text, source=origin),)
 
     clause = f"{noun_and_names('node', unready)} {inflect(len(unready), 'is', 'are')} not Ready"
@@ -150,10 +150,10 @@ def _may_be_about_readiness(recorded: RecordedMessage | None) -> bool:
     return False
 
 
-def selected_nodes(evidence: Evidence) -> Iterator[ShownState]:
+def find_tainted_selected_nodes(evidence: Evidence) -> Iterator[ShownState]:
     """Yield a state if each node that meets the pod's nodeSelector has an untolerated taint."""
     pod = evidence.pod
-    recorded = evidence.recorded
+    recorded = evidence.recorded_message
     selector = pod.spec.node_selector
     if pod.spec.node_name or recorded is None or not selector:
         return
@@ -164,7 +164,7 @@ def selected_nodes(evidence: Evidence) -> Iterator[ShownState]:
         return
     # With a reason such as "Insufficient cpu", the pod has passed the taints of some other node.
     # The counts 0 and 1 make the rank depend only on the reason's text.
-    if any(rank_of(reason.text, nodes=0, total=1) == OWN_NODES for reason in recorded.reasons):
+    if any(rank_of(reason.text, nodes=0, total=1) == MEANT_FOR_POD for reason in recorded.reasons):
         return
 
     name = nodes[0].name

@@ -13,10 +13,10 @@ from typing import Final, Self
 from kschedx.base.words import inflect, join_few_names, join_names, quoted
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.scheduler.decision import (
+    describe_fitting_nodes,
     early_causes,
-    event_rows,
-    fitting_nodes,
     recorded_rows,
+    scheduler_event_rows,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook
@@ -75,7 +75,7 @@ class KindsNotRead(Diagnosis):
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
-        missing = with_related(cause.kind for cause in evidence.causes.all(SnapshotLacks))
+        missing = with_related_kinds(cause.kind for cause in evidence.causes.all(SnapshotLacks))
         if resources := ",".join(kind.resource for kind in ALL if kind.name in missing):
             yield make_remark(
                 "kinds-not-read",
@@ -109,7 +109,7 @@ def _causes_of_unread_objects(evidence: Evidence) -> list[SnapshotLacks]:
     return early or evidence.causes.all(SnapshotLacks)
 
 
-def with_related(kinds: Iterable[str]) -> set[str]:
+def with_related_kinds(kinds: Iterable[str]) -> set[str]:
     """Return the kinds, together with the other kinds that have to be read along with them."""
     result = set(kinds)
     for related_kinds in _READ_TOGETHER:
@@ -122,7 +122,7 @@ def resources_to_save(missing: Collection[str]) -> str:
     """Return what `kubectl get` must list if these kinds are missing, such as "pvc,pv,sc"."""
     # To keep the command on one line, use short names, and list ResourceClaimTemplates only if
     # they are what is missing.
-    kinds = with_related(missing)
+    kinds = with_related_kinds(missing)
     if RESOURCE_CLAIM_TEMPLATE.name not in missing:
         kinds.discard(RESOURCE_CLAIM_TEMPLATE.name)
     if kinds & _STORAGE_KINDS:
@@ -219,7 +219,7 @@ class RuleNotReplayed(Diagnosis):
     def reason(self, evidence: Evidence) -> str:
         rules = join_few_names(self.rules)
         if evidence.attempt.winners:
-            return f"it fits {fitting_nodes(evidence)}, but {rules} may reject it"
+            return f"it fits {describe_fitting_nodes(evidence)}, but {rules} may reject it"
         verb = inflect(len(self.rules), "is", "are")
         return f"it was not checked, because {rules} {verb} not modelled"
 
@@ -230,5 +230,5 @@ class RuleNotReplayed(Diagnosis):
         if evidence.attempt.winners:
             rules = inflect(len(self.rules), "that rule", "these rules")
             yield Row(Label.UNSURE, f"kschedx does not replay {rules}")
-        yield from event_rows(evidence)
+        yield from scheduler_event_rows(evidence)
         yield from recorded_rows(evidence)

@@ -16,10 +16,10 @@ from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.outlook import Outlook, waiting_outlook
 from kschedx.diagnosis.explain.gang_wording import (
-    CONSEQUENCES,
+    SYMPTOM_CAUSES,
     GangReason,
-    no_node_wording,
-    wording_of,
+    gang_reason_of,
+    no_node_reason,
 )
 from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.rows.row import Label, Row
@@ -59,7 +59,7 @@ class GangWaits(Diagnosis):
         # they would not see the room that its other pods take.
         if evidence.situation is Situation.NOT_CHECKED:
             return None
-        rejections = evidence.funnel.left
+        rejections = evidence.funnel.remaining_groups
         gang = attempt.batch.groups.get(group_key)
         if not rejections or gang is None or gang.min_member <= 1:
             return None
@@ -69,7 +69,7 @@ class GangWaits(Diagnosis):
     def _wording(self, evidence: Evidence) -> GangReason:
         """Return the headline's clause, the rows and the outlook of this diagnosis."""
         if evidence.attempt.prefilter is None:
-            wording = no_node_wording(f"pod {evidence.pod.name}", evidence)
+            wording = no_node_reason(f"pod {evidence.pod.name}", evidence)
             rows = Row(Label.WHY, wording.reason), *wording.rows
             return GangReason(_MEMBER_FITS_NO_NODE, rows, wording.outlook)
         cause = _deciding_cause(evidence, self.group)
@@ -78,7 +78,7 @@ class GangWaits(Diagnosis):
             return GangReason(_MEMBER_FITS_NO_NODE, (row,), waiting_outlook("the whole gang fits"))
         batch = evidence.attempt.batch
         gang = batch.groups.get(self.group) if batch else None
-        return wording_of(cause, "a pod of its gang", gang.placed if gang else 0)
+        return gang_reason_of(cause, "a pod of its gang", gang.placed if gang else 0)
 
     def reason(self, evidence: Evidence) -> str:
         return self._wording(evidence).reason
@@ -98,7 +98,7 @@ def _deciding_cause(evidence: Evidence, group_key: str) -> Cause:
     assert verdict is not None
     first_cause = verdict.causes[0]
     gang = batch.groups.get(group_key)
-    if gang is None or not isinstance(first_cause, CONSEQUENCES):
+    if gang is None or not isinstance(first_cause, SYMPTOM_CAUSES):
         return first_cause
 
     # The pod's own cause, such as "the group is incomplete", is only a symptom. Look for the root.
@@ -108,6 +108,6 @@ def _deciding_cause(evidence: Evidence, group_key: str) -> Cause:
         if member.traces:  # set only if the nodes were tried for this member, and all rejected it
             return queues.OtherMemberFailed((evidence.name(member.pod),))
         for cause in member.causes:
-            if not isinstance(cause, CONSEQUENCES):
+            if not isinstance(cause, SYMPTOM_CAUSES):
                 return cause
     return first_cause

@@ -28,7 +28,7 @@ from kschedx.model.api.selectors import IN
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.cluster.claims import (
     claim_name,
-    is_own_claim,
+    is_claim_named_after,
     parse_terms,
     satisfies_volume_affinity,
     storage_bytes,
@@ -49,7 +49,7 @@ from kschedx.replay.engine.causes.claims import (
 )
 
 C = TypeVar("C", bound=Cause)
-GETS_VOLUME: Final = "the claim gets a volume"
+CLAIM_GETS_VOLUME: Final = "the claim gets a volume"
 """The text for the expected result of a fix for an unbound claim."""
 
 
@@ -64,7 +64,7 @@ class ClaimDiagnosis(Diagnosis):
         """The claim's name without its namespace, which is always the pod's."""
         return self.claim.partition("/")[2]
 
-    def item(self, evidence: Evidence) -> PersistentVolumeClaim:
+    def claim_object(self, evidence: Evidence) -> PersistentVolumeClaim:
         """Return the claim itself. Call it only if the claim exists."""
         return evidence.snapshot.all(PersistentVolumeClaim)[self.claim]
 
@@ -109,10 +109,10 @@ def next_obstacle_rows(evidence: Evidence) -> Iterator[Row]:
 def is_from_template(claim: str, evidence: Evidence) -> bool:
     """Return whether a claim ("namespace/name") comes from a StatefulSet's volumeClaimTemplates."""
     pod = evidence.pod
-    return workload_kind(pod.metadata.controller).has_ordinals and is_own_claim(claim, pod)
+    return workload_kind(pod.metadata.controller).has_ordinals and is_claim_named_after(claim, pod)
 
 
-def wanted_volume(claim: PersistentVolumeClaim, classless: str = "without a class") -> str:
+def describe_wanted_volume(claim: PersistentVolumeClaim, classless: str = "without a class") -> str:
     """Describe the volume that a claim asks for: "of class fast, with 10Gi and ReadWriteOnce".
 
     `classless` replaces "of class ..." for a claim without a StorageClass. A claim from pasted
@@ -134,7 +134,7 @@ def wanted_volume(claim: PersistentVolumeClaim, classless: str = "without a clas
 
 def volume_needs_row(claim: PersistentVolumeClaim) -> Row:
     """Return the Needs row of an unbound claim."""
-    return Row(Label.NEEDS, f"a volume {wanted_volume(claim)}")
+    return Row(Label.NEEDS, f"a volume {describe_wanted_volume(claim)}")
 
 
 def decisive_volume_problems(evidence: Evidence, *kinds: type[C]) -> dict[str, C]:
@@ -162,7 +162,7 @@ def decisive_volume_problems(evidence: Evidence, *kinds: type[C]) -> dict[str, C
     return {node: problems[node] for node in causes.by_node if node in problems}  # in node order
 
 
-def on_usable_nodes(evidence: Evidence, kind: type[C]) -> dict[str, C]:
+def problems_on_usable_nodes(evidence: Evidence, kind: type[C]) -> dict[str, C]:
     """Return each node's volume problem, if the same `kind` blocks all usable nodes; otherwise {}.
 
     An example is the limit of attached volumes. A node is usable if the pod may run on it, and it
@@ -170,11 +170,13 @@ def on_usable_nodes(evidence: Evidence, kind: type[C]) -> dict[str, C]:
     """
     if not evidence.pod.spec.volumes:
         return {}
-    groups = [group for group in evidence.left if group.stage is not FunnelStage.STATE]
+    groups = [group for group in evidence.remaining_groups if group.stage is not FunnelStage.STATE]
     return evidence.funnel.common_causes(kind, groups) if groups else {}
 
 
-def other_groups(evidence: Evidence, excluded: Mapping[str, Cause]) -> list[RejectionGroup]:
+def other_rejection_groups(
+    evidence: Evidence, excluded: Mapping[str, Cause]
+) -> list[RejectionGroup]:
     """Return the nodes that reject the pod, except those in `excluded`, grouped by main cause."""
     return without_nodes(evidence.funnel.groups, excluded)
 
@@ -238,7 +240,7 @@ def _is_per_node_label(key: str, snapshot: Snapshot) -> bool:
     return any(node.labels.get(key) == node.name for node in snapshot.all(Node).values())
 
 
-def out_of_reach(evidence: Evidence) -> dict[str, VolumeOutOfReach | VolumeInOtherZone]:
+def nodes_out_of_reach(evidence: Evidence) -> dict[str, VolumeOutOfReach | VolumeInOtherZone]:
     """Map each node that cannot reach a bound volume to the reason, such as another zone.
 
     The result is empty unless that is why the pod is Pending.
@@ -251,7 +253,7 @@ def out_of_reach(evidence: Evidence) -> dict[str, VolumeOutOfReach | VolumeInOth
     }
 
 
-def place_row(place: VolumeLocation, claim: str, evidence: Evidence) -> Row:
+def volume_location_row(place: VolumeLocation, claim: str, evidence: Evidence) -> Row:
     """Return the row that says where a claim's volume makes the pod run."""
     return Row(Label.NEEDS, f"to run {place}, for claim {evidence.name(claim)}")
 

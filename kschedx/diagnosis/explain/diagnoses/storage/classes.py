@@ -19,20 +19,20 @@ from kschedx.diagnosis.explain.diagnoses.storage.claims import (
     ClaimDiagnosis,
     claims_of,
     decisive_volume_problems,
+    describe_wanted_volume,
     next_obstacle_rows,
-    other_groups,
     other_node_rows,
+    other_rejection_groups,
     unbound_claims,
     volume_needs_row,
-    wanted_volume,
 )
 from kschedx.diagnosis.explain.diagnoses.storage.matching import (
+    first_volume_difference,
     labels_to_add,
-    mismatch,
-    nearest_rows,
+    nearest_volume_rows,
     nearest_volumes,
 )
-from kschedx.diagnosis.explain.diagnoses.storage.provisioners import free_volume
+from kschedx.diagnosis.explain.diagnoses.storage.provisioners import bindable_volume_name
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.outlook import (
     STAYS,
@@ -42,7 +42,7 @@ from kschedx.diagnosis.explain.forecasts.outlook import (
     waiting_outlook,
 )
 from kschedx.diagnosis.explain.rejections.funnel import FunnelStage
-from kschedx.diagnosis.explain.rejections.node_rows import named_or_counted
+from kschedx.diagnosis.explain.rejections.node_rows import name_or_count_nodes
 from kschedx.diagnosis.explain.remark import Remark, make_remark
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.storage import (
@@ -54,10 +54,10 @@ from kschedx.model.cluster.claims import storage_class_name, volume_class
 from kschedx.model.cluster.clock import format_roughly
 from kschedx.model.cluster.needs import Need
 from kschedx.model.cluster.storage_classes import (
-    default_turned_off,
+    disabled_default_class,
     driver_of,
-    is_absent,
     is_static,
+    lacks_driver,
     usable_classes,
 )
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
@@ -80,16 +80,16 @@ class ClassDiagnosis(ClaimDiagnosis):
             yield Row(Label.FOUND, f"{noun} {join_names(names)}")
         else:
             yield Row(Label.FOUND, "no StorageClass at all")
-        if broken := self.without_driver(snapshot):
+        if broken := self.class_without_driver(snapshot):
             driver = driver_of(broken, snapshot)
             yield Row(Label.FOUND, f"no node has registered {driver}, the driver of {broken.name}")
 
-    def without_driver(self, snapshot: Snapshot) -> StorageClass | None:
+    def class_without_driver(self, snapshot: Snapshot) -> StorageClass | None:
         """Return a class whose CSI driver no node has registered, if there is no usable class."""
         if self.usable_classes:
             return None
         for _, storage_class in sorted(snapshot.all(StorageClass).items()):
-            if is_absent(storage_class, snapshot):
+            if lacks_driver(storage_class, snapshot):
                 return storage_class
         return None
 
@@ -115,9 +115,9 @@ class NoDefaultClass(ClassDiagnosis):
     def recognize(cls, evidence: Evidence) -> Self | None:
         snapshot = evidence.snapshot
         for claim in unbound_claims(evidence):
-            needs_default = claim.takes_default and not claim.spec.volume_name
+            needs_default = claim.uses_default_class and not claim.spec.volume_name
             # A claim without a class can still bind to an existing volume that has none either.
-            if needs_default and not free_volume(claim, snapshot):
+            if needs_default and not bindable_volume_name(claim, snapshot):
                 classes = snapshot.all(StorageClass).values()
                 defaults = [
                     storage_class.name for storage_class in classes if storage_class.is_default
@@ -157,19 +157,19 @@ class NoDefaultClass(ClassDiagnosis):
         return "there is no default StorageClass"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        claim = self.item(evidence)
-        yield Row(Label.NEEDS, f"a volume {wanted_volume(claim, 'of the default class')}")
+        claim = self.claim_object(evidence)
+        yield Row(Label.NEEDS, f"a volume {describe_wanted_volume(claim, 'of the default class')}")
         if self.default_class:
             yield Row(Label.FOUND, f"the default StorageClass {self.default_class}")
         else:
             yield from self.class_rows(evidence.snapshot)
-        yield from nearest_rows(claim, evidence)
+        yield from nearest_volume_rows(claim, evidence)
         yield from next_obstacle_rows(evidence)
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         """Yield the need for the controller manager, which assigns the default class."""
         if default := evidence.snapshot.get(StorageClass, self.default_class):
-            yield controller_need(evidence, self.item(evidence), default)
+            yield controller_need(evidence, self.claim_object(evidence), default)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         return waiting_outlook("Kubernetes assigns the class") if self.default_class else STAYS
@@ -224,7 +224,7 @@ class ClassMissing(ClassDiagnosis):
                 )
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        yield volume_needs_row(self.item(evidence))
+        yield volume_needs_row(self.claim_object(evidence))
         yield from self.class_rows(evidence.snapshot, self.storage_class)
         yield from next_obstacle_rows(evidence)
 
@@ -234,7 +234,7 @@ def _reports_unbound_claim(attempt: Attempt) -> bool:
 
     The scheduler stops at the first problem that it finds, so another problem can hide the claim.
     """
-    verdicts = (attempt.prefilter, *(trace.first for trace in attempt.traces.values()))
+    verdicts = (attempt.prefilter, *(trace.reported_verdict for trace in attempt.traces.values()))
     for verdict in filter(None, verdicts):
         # The outcomes above NOT_CHECKED are definite rejections.
         certain_causes = (
@@ -274,7 +274,7 @@ class ClassTopology(Diagnosis):
         # Show the values that the excluded nodes have for the class's topology labels.
         labels = sorted({label for cause in excluded.values() for label in cause.has})
         if labels:
-            nodes = named_or_counted(list(excluded), evidence)
+            nodes = name_or_count_nodes(list(excluded), evidence)
             verb = inflect(len(excluded), "has", "have")
             yield Row(Label.NODES, f"{nodes} {verb} {join_few_names(labels, 'or')}")
         yield from other_node_rows(evidence, excluded)
@@ -340,15 +340,15 @@ class NoMatchingVolume(ClassDiagnosis):
             return f"no node that could take it has a volume for its claim {self.name}"
         if self.binds_soon(evidence) or not evidence.snapshot.read(PersistentVolume):
             return f"its claim {self.name} is not bound to a volume yet"
-        claim = self.item(evidence)
+        claim = self.claim_object(evidence)
         if volume_name := claim.spec.volume_name:
             return f"its claim {self.name} cannot bind to PersistentVolume {volume_name}"
-        if default := default_turned_off(claim, evidence.snapshot):
+        if default := disabled_default_class(claim, evidence.snapshot):
             return f"its claim {self.name} {_TURNS_OFF_DEFAULT} {default}"
         if nearest := nearest_volumes(claim, evidence.snapshot):
             volume, _ = nearest[0]
             labels = labels_to_add(claim, volume)
-            if labels and not free_volume(claim, evidence.snapshot):
+            if labels and not bindable_volume_name(claim, evidence.snapshot):
                 return (
                     f"volume {volume.name} lacks {inflect(len(labels), 'a label', 'labels')} "
                     "that its claim selects"
@@ -358,16 +358,18 @@ class NoMatchingVolume(ClassDiagnosis):
     def shared_reason(self, evidence: Evidence) -> str:
         of_class = f"of class {self.storage_class}" if self.storage_class else "without a class"
         if self.nodes_with_volume:
-            groups = other_groups(evidence, decisive_volume_problems(evidence, NoVolumeToBind))
+            groups = other_rejection_groups(
+                evidence, decisive_volume_problems(evidence, NoVolumeToBind)
+            )
             is_full = all(group.stage is FunnelStage.CAPACITY for group in groups)
             obstacle = "are too full" if is_full else "cannot take it"
             return f"the nodes with a free volume {of_class} {obstacle}"
-        if default := default_turned_off(self.item(evidence), evidence.snapshot):
+        if default := disabled_default_class(self.claim_object(evidence), evidence.snapshot):
             return f"its claim {_TURNS_OFF_DEFAULT} {default}"
         return f"its claim waits for a PersistentVolume {of_class}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        claim = self.item(evidence)
+        claim = self.claim_object(evidence)
         yield volume_needs_row(claim)
         if not evidence.snapshot.read(PersistentVolume):
             yield Row(Label.UNSURE, "the PersistentVolumes were not read, so one may match")
@@ -388,7 +390,7 @@ class NoMatchingVolume(ClassDiagnosis):
             volumes = evidence.snapshot.all(PersistentVolume).values()
             free = (volume for volume in volumes if volume.status.phase != "Bound")
             # The controller manager does the binding. Its time runs since all these objects exist.
-            yield controller_need(evidence, self.item(evidence), *free)
+            yield controller_need(evidence, self.claim_object(evidence), *free)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         if self.binds_soon(evidence):
@@ -403,35 +405,41 @@ class NoMatchingVolume(ClassDiagnosis):
 
         This is False for a claim that waits for the scheduler to choose a node first.
         """
-        claim = self.item(evidence)
+        claim = self.claim_object(evidence)
         if claim not in unbound_claims(evidence):
             return False
         if claim.spec.volume_name:
             volume = evidence.snapshot.get(PersistentVolume, claim.spec.volume_name)
-            return volume is not None and not mismatch(claim, volume)
-        return bool(free_volume(claim, evidence.snapshot))
+            return volume is not None and not first_volume_difference(claim, volume)
+        return bool(bindable_volume_name(claim, evidence.snapshot))
 
     def _named_volume_row(self, evidence: Evidence) -> Row:
         """Return the row on the volume that the claim asks for in its volumeName."""
-        claim = self.item(evidence)
+        claim = self.claim_object(evidence)
         volume = evidence.snapshot.get(PersistentVolume, claim.spec.volume_name)
-        state = "does not exist" if volume is None else (mismatch(claim, volume) or "matches")
+        state = (
+            "does not exist"
+            if volume is None
+            else (first_volume_difference(claim, volume) or "matches")
+        )
         return Row(Label.FOUND, f"volume {claim.spec.volume_name}, the claim's volumeName, {state}")
 
     def _existing_volume_rows(self, evidence: Evidence) -> Iterator[Row]:
         """Yield rows on the volumes that match the claim, or else on the one that comes closest."""
-        claim = self.item(evidence)
+        claim = self.claim_object(evidence)
         snapshot = evidence.snapshot
         if self.nodes_with_volume:
             without_volume = decisive_volume_problems(evidence, NoVolumeToBind)
             nodes = [node for node in evidence.causes.by_node if node not in without_volume]
-            yield Row(Label.FOUND, f"such a volume only on {named_or_counted(nodes, evidence)}")
+            yield Row(Label.FOUND, f"such a volume only on {name_or_count_nodes(nodes, evidence)}")
             yield from other_node_rows(evidence, without_volume)
             return
 
-        volume = free_volume(claim, snapshot)
+        volume = bindable_volume_name(claim, snapshot)
         if not volume:
-            yield from list(nearest_rows(claim, evidence)) or [Row(Label.FOUND, "no such volume")]
+            yield from list(nearest_volume_rows(claim, evidence)) or [
+                Row(Label.FOUND, "no such volume")
+            ]
             return
         if self.binds_soon(evidence):
             yield Row(Label.FOUND, f"volume {volume}, which matches")

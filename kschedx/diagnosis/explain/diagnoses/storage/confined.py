@@ -16,18 +16,18 @@ from kschedx.base.words import format_all_nodes, inflect, join_names, noun_and_n
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.storage.claims import (
     VolumeLocation,
-    other_groups,
-    out_of_reach,
-    place_row,
+    nodes_out_of_reach,
+    other_rejection_groups,
+    volume_location_row,
 )
 from kschedx.diagnosis.explain.diagnoses.storage.limits import attachments_row
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.rejections.blockers import is_cordon_taint
 from kschedx.diagnosis.explain.rejections.funnel import FunnelStage, RejectionGroup, only_nodes
 from kschedx.diagnosis.explain.rejections.funnel_rows import cordon_clause, describe_obstacle
-from kschedx.diagnosis.explain.rejections.node_rows import named_or_counted, rejection_rows
-from kschedx.diagnosis.explain.remark import NAMED_OBJECTS, Remark, make_remark
-from kschedx.diagnosis.explain.resources.rows import requested, room_rows
+from kschedx.diagnosis.explain.rejections.node_rows import name_or_count_nodes, rejection_rows
+from kschedx.diagnosis.explain.remark import MAX_NAMED_OBJECTS, Remark, make_remark
+from kschedx.diagnosis.explain.resources.rows import format_request, room_rows
 from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.quantity import PODS
@@ -40,12 +40,12 @@ from kschedx.model.api.storage import (
 )
 from kschedx.model.cluster.claims import storage_class_name
 from kschedx.model.cluster.storage_classes import is_static
-from kschedx.model.cluster.unused_claims import is_unused
+from kschedx.model.cluster.unused_claims import is_volume_unused
 from kschedx.model.ecosystem.taints import NOT_READY, UNREACHABLE
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.claims import VolumeInOtherZone, VolumeOutOfReach
-from kschedx.replay.engine.causes.neighbours import PodToBeApartFrom, RepelledByPod
+from kschedx.replay.engine.causes.neighbours import PodAntiAffinityConflict, RepelledByPod
 from kschedx.replay.engine.causes.placement import NodeAffinityMismatch, UntoleratedTaint
 from kschedx.replay.engine.causes.room import InsufficientResource, VolumeLimitReached
 
@@ -74,7 +74,7 @@ class VolumeInZone(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        unreachable = out_of_reach(evidence)
+        unreachable = nodes_out_of_reach(evidence)
         reaching_count = len(evidence.cluster.nodes) - len(unreachable)
         if not unreachable or not reaching_count:
             return None
@@ -110,7 +110,7 @@ class VolumeInZone(Diagnosis):
                 yield _remark_on_no_common_node(cause, allowed, accessible, evidence)
             else:
                 yield from _remark_on_rejecting_nodes(cause, accessible, evidence)
-            yield from immediate_class(cause.claim, evidence.snapshot)
+            yield from remark_on_immediate_class(cause.claim, evidence.snapshot)
 
     @property
     def place(self) -> VolumeLocation:
@@ -122,7 +122,8 @@ class VolumeInZone(Diagnosis):
         named_groups = _groups_named_in_headline(groups, evidence)
         if len(named_groups) > 1:
             clauses = [
-                f"{named_or_counted(group.nodes, evidence)} {describe_obstacle([group], evidence)}"
+                f"{name_or_count_nodes(group.nodes, evidence)} "
+                f"{describe_obstacle([group], evidence)}"
                 for group in named_groups
             ]
             return f"its volume is {self.place}, where {' and '.join(clauses)}"
@@ -142,7 +143,7 @@ class VolumeInZone(Diagnosis):
 
     def _reason_with_cordons(self, evidence: Evidence) -> str:
         """Return a reason that names the cordoned nodes that reach the volume; "" without any."""
-        reaching_nodes = evidence.causes.by_node.keys() - out_of_reach(evidence)
+        reaching_nodes = evidence.causes.by_node.keys() - nodes_out_of_reach(evidence)
         cordons = cordon_clause(reaching_nodes, evidence)
         return f"its volume is {self.place}, where {cordons}" if cordons else ""
 
@@ -163,8 +164,8 @@ class VolumeInZone(Diagnosis):
             if count > 1:
                 return f"no node {qualifier} has the labels that it requires"
         if isinstance(cause, InsufficientResource) and count > 1:
-            return f"no node {qualifier} has {requested(cause.resource, evidence)} free"
-        if isinstance(cause, PodToBeApartFrom):
+            return f"no node {qualifier} has {format_request(cause.resource, evidence)} free"
+        if isinstance(cause, PodAntiAffinityConflict):
             return f"its anti-affinity rules out {format_all_nodes(count)} {qualifier}"
         return f"{format_all_nodes(count)} {qualifier} {obstacle}"
 
@@ -172,7 +173,9 @@ class VolumeInZone(Diagnosis):
         groups = _groups_reaching_volume(evidence)
         shortage = evidence.shortage
         reaching_nodes = {node for group in groups for node in group.nodes}
-        yield replace(place_row(self.place, self.claim, evidence), is_detail=shortage is not None)
+        yield replace(
+            volume_location_row(self.place, self.claim, evidence), is_detail=shortage is not None
+        )
         yield from self._room_rows(reaching_nodes, evidence)
         for group in groups:
             cause = group.cause
@@ -187,14 +190,14 @@ class VolumeInZone(Diagnosis):
             explained.update(shortage.nodes)
         yield from rejection_rows(reaching_nodes - explained, evidence)
         yield from self._rows_on_nodes_elsewhere(evidence)
-        if class_name := self.immediate_class(evidence):
+        if class_name := self.misplacing_class(evidence):
             yield Row(
                 Label.WHY,
                 f"class {class_name} made the volume before the pod had a node, "
                 "as it is not WaitForFirstConsumer",
             )
 
-    def immediate_class(self, evidence: Evidence) -> str:
+    def misplacing_class(self, evidence: Evidence) -> str:
         """Return the claim's StorageClass if Immediate binding has misplaced the volume; or ""."""
         claim = evidence.snapshot.all(PersistentVolumeClaim)[self.claim]
         storage_class = evidence.snapshot.get(StorageClass, storage_class_name(claim))
@@ -202,10 +205,12 @@ class VolumeInZone(Diagnosis):
             return ""
         if storage_class.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER:
             return ""
-        if is_unused(claim, evidence.pod, evidence.cluster):
+        if is_volume_unused(claim, evidence.pod, evidence.cluster):
             return storage_class.name  # the volume was created while this pod was already waiting
         # A node that is unavailable or full now may have been a good place for the volume before.
-        stages = {group.stage for group in other_groups(evidence, out_of_reach(evidence))}
+        stages = {
+            group.stage for group in other_rejection_groups(evidence, nodes_out_of_reach(evidence))
+        }
         may_have_suited = FunnelStage.STATE in stages or FunnelStage.CAPACITY in stages
         return storage_class.name if self.local and not may_have_suited else ""
 
@@ -229,14 +234,16 @@ class VolumeInZone(Diagnosis):
         """
         shortage = evidence.shortage
         nodes = []
-        for name in out_of_reach(evidence):
+        for name in nodes_out_of_reach(evidence):
             causes = evidence.causes.by_node[name]
             if all(isinstance(cause, VolumeOutOfReach | VolumeInOtherZone) for cause in causes):
                 nodes.append(name)
         if not nodes:
             return
         if shortage is None or shortage.resource == PODS:
-            text = f"{named_or_counted(nodes, evidence)} could take it, but cannot reach the volume"
+            text = (
+                f"{name_or_count_nodes(nodes, evidence)} could take it, but cannot reach the volume"
+            )
             yield Row(Label.NODES, text, is_replayed=True)
             return
 
@@ -269,9 +276,9 @@ def _remark_on_no_common_node(
         evidence.snapshot.get(PersistentVolumeClaim, cause.claim),
         volume=cause.volume,
         claim=cause.claim,
-        allowed_by_pod=allowed[:NAMED_OBJECTS],
+        allowed_by_pod=allowed[:MAX_NAMED_OBJECTS],
         allowed_by_pod_count=len(allowed),
-        allowed_by_volume=accessible[:NAMED_OBJECTS],
+        allowed_by_volume=accessible[:MAX_NAMED_OBJECTS],
         allowed_by_volume_count=len(accessible),
     )
 
@@ -319,7 +326,7 @@ def _describe_pools_elsewhere(evidence: Evidence) -> str:
     """Name the pools that the pod selects, if none of their nodes reaches its volume; else ""."""
     selected = evidence.target_pools.access.selected
     pools = evidence.target_pools.all_pools.containing(selected)
-    unreachable = out_of_reach(evidence)
+    unreachable = nodes_out_of_reach(evidence)
     if all(node in unreachable for pool in pools for node in pool.nodes):
         return evidence.target_pools.describe_nodes(selected)
     return ""
@@ -332,7 +339,7 @@ def _groups_reaching_volume(evidence: Evidence) -> list[RejectionGroup]:
     meant for, and cordoned or unhealthy ones that are not why the pod is Pending.
     """
     funnel = evidence.funnel
-    reaching_nodes = evidence.causes.by_node.keys() - out_of_reach(evidence)
+    reaching_nodes = evidence.causes.by_node.keys() - nodes_out_of_reach(evidence)
     irrelevant = (funnel.foreign | funnel.unavailable).difference(funnel.remaining_nodes)
     return only_nodes(funnel.groups, (reaching_nodes - irrelevant) or reaching_nodes)
 
@@ -343,7 +350,7 @@ def _pools_without_node_there(evidence: Evidence) -> list[str]:
     if not target_pools.selectors:
         return []
     pools = target_pools.all_pools.containing(target_pools.access.selected)
-    unreachable = out_of_reach(evidence)
+    unreachable = nodes_out_of_reach(evidence)
     are_elsewhere = all(node in unreachable for pool in pools for node in pool.nodes)
     # The name of a pool that is not labelled is made up by kschedx, so users would not know it.
     if not are_elsewhere or not all(pool.is_labelled for pool in pools):
@@ -360,14 +367,14 @@ def _groups_named_in_headline(
     """
     needs_details = any(
         group.stage is FunnelStage.TAINTS
-        or isinstance(group.cause, NodeAffinityMismatch | PodToBeApartFrom)
+        or isinstance(group.cause, NodeAffinityMismatch | PodAntiAffinityConflict)
         or not describe_obstacle([group], evidence)
         for group in groups
     )
     return () if needs_details or len(groups) > _MAX_GROUPS else groups
 
 
-def immediate_class(key: str, snapshot: Snapshot) -> Iterator[Remark]:
+def remark_on_immediate_class(key: str, snapshot: Snapshot) -> Iterator[Remark]:
     """Yield a remark if the StorageClass of the claim `key` binds at once, regardless of pods."""
     claim = snapshot.get(PersistentVolumeClaim, key)
     if claim is None:
@@ -411,9 +418,9 @@ class VolumeOnNode(VolumeInZone):
         diagnosis = super().recognize(evidence)
         if diagnosis is None or not diagnosis.local:
             return None
-        groups = other_groups(evidence, out_of_reach(evidence))
+        groups = other_rejection_groups(evidence, nodes_out_of_reach(evidence))
         are_obstacles_lasting = all(
-            is_down(group) or isinstance(group.cause, PodToBeApartFrom | RepelledByPod)
+            is_down(group) or isinstance(group.cause, PodAntiAffinityConflict | RepelledByPod)
             for group in groups
         )
         are_all_excluded = evidence.situation is Situation.PLACEMENT_EXCLUDES_ALL
@@ -426,7 +433,7 @@ class VolumeOnNode(VolumeInZone):
     def reason(self, evidence: Evidence) -> str:
         if self.node_count > 1:
             return super().reason(evidence)
-        [group] = other_groups(evidence, out_of_reach(evidence))
+        [group] = other_rejection_groups(evidence, nodes_out_of_reach(evidence))
         return (
             f"its volume is on {group.nodes[0]}, "
             f"which {describe_obstacle([group], evidence) or 'cannot take it'}"

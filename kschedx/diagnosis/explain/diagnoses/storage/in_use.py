@@ -10,13 +10,13 @@ import enum
 from collections.abc import Iterator, Sequence
 from typing import Self
 
-from kschedx.base.words import best_names, noun_and_names
+from kschedx.base.words import join_best_node_names, noun_and_names
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
-from kschedx.diagnosis.explain.diagnoses.neighbours.scope import pods_named
+from kschedx.diagnosis.explain.diagnoses.neighbours.scope import look_up_pods
 from kschedx.diagnosis.explain.diagnoses.storage.claims import (
     ClaimDiagnosis,
     first_cause,
-    on_usable_nodes,
+    problems_on_usable_nodes,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waiting_outlook
@@ -88,7 +88,9 @@ class VolumeElsewhere(ClaimDiagnosis):
     def state(self, evidence: Evidence) -> str:
         node = evidence.pod.spec.node_name
         if not node:
-            return f"fits {best_names(evidence.attempt.winners)}, but could not start there"
+            return (
+                f"fits {join_best_node_names(evidence.attempt.winners)}, but could not start there"
+            )
         return f"is Pending on {node}" if self.unchecked_driver else f"cannot start on {node}"
 
     def reason(self, evidence: Evidence) -> str:
@@ -100,7 +102,7 @@ class VolumeElsewhere(ClaimDiagnosis):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         relation = self.relation(evidence)
-        is_leaving = self.leaving(evidence)
+        is_leaving = self.users_are_terminating(evidence)
         yield Row(
             Label.NEEDS,
             f"claim {self.name}, whose volume only one node can use at a time (Multi-Attach error)",
@@ -127,7 +129,7 @@ class VolumeElsewhere(ClaimDiagnosis):
     def outlook(self, evidence: Evidence) -> Outlook | None:
         if self.node_is_down(evidence) or self.unchecked_driver:
             return None
-        if self.leaving(evidence):
+        if self.users_are_terminating(evidence):
             return waiting_outlook("the volume is detached")
         if self.relation(evidence) is Relation.UNRELATED:
             return waiting_outlook(f"no pod on {self.node} uses the volume")
@@ -137,7 +139,7 @@ class VolumeElsewhere(ClaimDiagnosis):
         """Return the pods in `users` that the snapshot has."""
         return [pod for key in self.users if (pod := evidence.snapshot.get(Pod, key)) is not None]
 
-    def leaving(self, evidence: Evidence) -> bool:
+    def users_are_terminating(self, evidence: Evidence) -> bool:
         """Return whether all pods that use the volume are terminating. True if there are none."""
         return all(pod.terminating for pod in self.pods(evidence))
 
@@ -198,7 +200,7 @@ class VolumeInUse(Diagnosis):
             volume = f"claim {evidence.name(claim_in_use.claim)}"
             return cls(volume, exclusive_claim=True, users=claim_in_use.pods)
         # Unlike a ReadWriteOncePod claim, a disk rules out only the nodes of the pods that use it.
-        disk_conflicts = list(on_usable_nodes(evidence, DiskInUse).values())
+        disk_conflicts = list(problems_on_usable_nodes(evidence, DiskInUse).values())
         if not disk_conflicts:
             return None
         users = tuple(sorted({cause.pod for cause in disk_conflicts}))
@@ -211,26 +213,26 @@ class VolumeInUse(Diagnosis):
         if self.exclusive_claim:
             yield Row(Label.NEEDS, "sole use of the claim, which is ReadWriteOncePod")
         deadlock = evidence.what_if.deadlock
-        if deadlock is not None and not self.leaving(evidence):
+        if deadlock is not None and not self.users_are_terminating(evidence):
             yield Row(
                 Label.STRATEGY,
                 f"with maxUnavailable {deadlock.max_unavailable}, "
                 "the old pod stays until this one is Ready",
             )
-        elif self.has_twin(evidence):
+        elif self.is_used_by_replica(evidence):
             yield Row(
                 Label.USED_BY, f"another replica: all pods of {evidence.own_workload} mount it"
             )
 
-    def leaving(self, evidence: Evidence) -> bool:
+    def users_are_terminating(self, evidence: Evidence) -> bool:
         """Return whether some pods use the volume, and all of them are terminating."""
-        pods = pods_named(self.users, evidence)
+        pods = look_up_pods(self.users, evidence)
         return bool(pods) and all(pod.terminating for pod in pods)
 
-    def has_twin(self, evidence: Evidence) -> bool:
+    def is_used_by_replica(self, evidence: Evidence) -> bool:
         """Return whether a pod with the same controller uses the volume, and is not terminating."""
         controller = evidence.pod.metadata.controller
-        staying_users = (pod for pod in pods_named(self.users, evidence) if not pod.terminating)
+        staying_users = (pod for pod in look_up_pods(self.users, evidence) if not pod.terminating)
         return controller is not None and any(
             pod.metadata.controller == controller for pod in staying_users
         )

@@ -16,14 +16,14 @@ from kschedx.diagnosis.explain.diagnoses.storage.claims import (
     ClaimDiagnosis,
     VolumeLocation,
     decisive_volume_problems,
-    on_usable_nodes,
+    nodes_out_of_reach,
     other_node_rows,
-    out_of_reach,
+    problems_on_usable_nodes,
     volume_needs_row,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.outlook import Outlook, waiting_outlook
-from kschedx.diagnosis.explain.rejections.node_rows import named_or_counted
+from kschedx.diagnosis.explain.rejections.node_rows import name_or_count_nodes
 from kschedx.diagnosis.explain.remark import Remark, make_remark
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.quantity import STORAGE, format_amounts
@@ -56,7 +56,7 @@ class CapacityNotPublished(ClaimDiagnosis):
         if not causes or any(cause.capacities for cause in causes):
             return None
         is_everywhere = len(causes) >= len(evidence.causes.by_node)
-        if not (is_everywhere or on_usable_nodes(evidence, StorageExhausted)):
+        if not (is_everywhere or problems_on_usable_nodes(evidence, StorageExhausted)):
             return None
         storage_class = evidence.snapshot.all(StorageClass)[causes[0].storage_class]
         return cls(causes[0].claim, storage_class.name, storage_class.provisioner)
@@ -67,8 +67,10 @@ class CapacityNotPublished(ClaimDiagnosis):
         return f"its storage driver {self.driver} publishes no CSIStorageCapacity for {nodes}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        nodes = named_or_counted([*decisive_volume_problems(evidence, StorageExhausted)], evidence)
-        yield volume_needs_row(self.item(evidence))
+        nodes = name_or_count_nodes(
+            [*decisive_volume_problems(evidence, StorageExhausted)], evidence
+        )
+        yield volume_needs_row(self.claim_object(evidence))
         yield Row(Label.FOUND, f"no figure for {nodes}, so the scheduler assumes no free storage")
         yield Row(Label.FOUND, "storageCapacity: true in the CSIDriver", is_detail=True)
 
@@ -103,7 +105,7 @@ class DriverNotOnNode(Diagnosis):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         nodes_without_driver = decisive_volume_problems(evidence, DriverNotInstalled)
-        nodes = named_or_counted([*nodes_without_driver], evidence)
+        nodes = name_or_count_nodes([*nodes_without_driver], evidence)
         yield Row(Label.FOUND, f"the driver has not registered on {nodes}")
         yield from other_node_rows(evidence, nodes_without_driver)
 
@@ -135,7 +137,7 @@ class StorageFull(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        causes = on_usable_nodes(evidence, StorageExhausted)
+        causes = problems_on_usable_nodes(evidence, StorageExhausted)
         if not causes:
             return None
         # Report the node with the most free storage.
@@ -188,7 +190,7 @@ def _no_node_phrase(evidence: Evidence) -> str:
     """Return the subject of a headline, such as "no node of pool data" or "no available node"."""
     # `evidence.left` groups the nodes that the pod may use by why they reject it. If there are
     # several groups, the storage problem need not apply to all: some nodes may be cordoned.
-    if len(evidence.left) == 1:
+    if len(evidence.remaining_groups) == 1:
         return f"no node{evidence.node_scope_text}"
     return "no available node"
 
@@ -220,7 +222,7 @@ class VolumeLimit(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        causes = on_usable_nodes(evidence, VolumeLimitReached)
+        causes = problems_on_usable_nodes(evidence, VolumeLimitReached)
         if not causes:
             return None
 
@@ -284,7 +286,7 @@ class VolumeLimit(Diagnosis):
             return
         needs = format_count(self.needed, "attached volume")
         # If a volume confines the pod to some nodes, say where, such as "in zone z1".
-        if unreachable := list(out_of_reach(evidence).values()):
+        if unreachable := list(nodes_out_of_reach(evidence).values()):
             needs += f" {VolumeLocation.of(unreachable[0], evidence.snapshot)}"
         yield Row(Label.NEEDS, needs)
         yield attachments_row(self.node, self.attached, self.limit)

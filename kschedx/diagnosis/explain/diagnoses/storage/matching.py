@@ -10,12 +10,12 @@ from typing import Any
 
 from kschedx.base.similar import likely_intended_name
 from kschedx.base.words import join_few_names, join_names
-from kschedx.diagnosis.explain.diagnoses.nodes.labels import correction_of, unmet_labels
+from kschedx.diagnosis.explain.diagnoses.nodes.labels import find_label_correction, unmet_labels
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.rejections.funnel_rows import describe_requirement
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.quantity import STORAGE, format_amounts
-from kschedx.model.api.selectors import IN, parse
+from kschedx.model.api.selectors import IN, parse_label_selector
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
 from kschedx.model.cluster.claims import storage_bytes, storage_class_name, volume_class
 from kschedx.model.cluster.names import relative_name
@@ -39,7 +39,7 @@ def nearest_volumes(
     """
     ranked = []
     for volume in snapshot.all(PersistentVolume).values():
-        reasons = list(differences(claim, volume))
+        reasons = list(volume_differences(claim, volume))
         if not reasons:
             continue
         has_other_class = volume_class(volume) != storage_class_name(claim)
@@ -59,7 +59,7 @@ def nearest_volumes(
     return [(volume, reasons) for _, volume, reasons in sorted(ranked, key=itemgetter(0))]
 
 
-def nearest_rows(claim: PersistentVolumeClaim, evidence: Evidence) -> Iterator[Row]:
+def nearest_volume_rows(claim: PersistentVolumeClaim, evidence: Evidence) -> Iterator[Row]:
     """Yield up to two differences of the volume that is closest to matching, if there is one."""
     nearest = nearest_volumes(claim, evidence.snapshot)
     if not nearest:
@@ -71,9 +71,9 @@ def nearest_rows(claim: PersistentVolumeClaim, evidence: Evidence) -> Iterator[R
         yield Row(Label.FOUND, f"that volume also {phrases[1]}")
 
 
-def mismatch(claim: PersistentVolumeClaim, volume: PersistentVolume) -> str:
+def first_volume_difference(claim: PersistentVolumeClaim, volume: PersistentVolume) -> str:
     """Return the first reason why the volume does not match the claim, or "" if it matches."""
-    return next((text for text, _ in differences(claim, volume)), "")
+    return next((text for text, _ in volume_differences(claim, volume)), "")
 
 
 def labels_to_add(claim: PersistentVolumeClaim, volume: PersistentVolume) -> tuple[str, ...]:
@@ -84,7 +84,7 @@ def labels_to_add(claim: PersistentVolumeClaim, volume: PersistentVolume) -> tup
     unmet = unmet_labels(claim.spec.selector, volume.labels)
     if not all(map(_may_set_label, unmet)):
         return ()
-    if len(list(differences(claim, volume))) != 1:
+    if len(list(volume_differences(claim, volume))) != 1:
         return ()
     return tuple(f"{requirement.key}={requirement.values[0]}" for requirement in unmet)
 
@@ -99,7 +99,9 @@ def _may_set_label(requirement: FailedRequirement) -> bool:
     return bool(likely_intended_name(requirement.found, requirement.values[:1]))
 
 
-def differences(claim: PersistentVolumeClaim, volume: PersistentVolume) -> Iterator[Difference]:
+def volume_differences(
+    claim: PersistentVolumeClaim, volume: PersistentVolume
+) -> Iterator[Difference]:
     """Yield the reasons why a volume does not match the claim.
 
     Each phrase continues a sentence that begins with the volume's name.
@@ -144,7 +146,7 @@ def differences(claim: PersistentVolumeClaim, volume: PersistentVolume) -> Itera
         wanted_labels = join_few_names([describe_requirement(requirement) for requirement in unmet])
         labels = dict.fromkeys(_nearest_label(requirement, volume) for requirement in unmet)
         phrase = f"has {join_few_names(list(labels))}, but the claim selects {wanted_labels}"
-        yield phrase, {"selector": str(parse(claim.spec.selector))}
+        yield phrase, {"selector": str(parse_label_selector(claim.spec.selector))}
 
     class_name = volume_class(volume)
     if class_name != storage_class_name(claim):
@@ -154,7 +156,9 @@ def differences(claim: PersistentVolumeClaim, volume: PersistentVolume) -> Itera
 
 def _nearest_label(unmet: FailedRequirement, volume: PersistentVolume) -> str:
     """Describe what the volume has instead of a required label, such as a similar key."""
-    correction = correction_of(unmet, [volume])
+    correction = find_label_correction(unmet, [volume])
     return (
-        f"{correction.key}={volume.labels[correction.key]}" if correction else unmet.actual_label()
+        f"{correction.key}={volume.labels[correction.key]}"
+        if correction
+        else unmet.describe_node_label()
     )

@@ -40,24 +40,24 @@ from kschedx.model.api.storage import (
     PersistentVolumeClaim,
     StorageClass,
 )
-from kschedx.model.cluster.claims import MatchFinder, storage_class_name
-from kschedx.model.cluster.events import Reported, latest_event
+from kschedx.model.cluster.claims import VolumeMatcher, storage_class_name
+from kschedx.model.cluster.events import ReportedMessage, latest_event
 from kschedx.model.cluster.needs import Need, NeedKind
 from kschedx.model.cluster.placement import BETA_ZONE, ZONE
 from kschedx.model.cluster.statements import Origin
 from kschedx.model.cluster.storage_classes import (
     driver_of,
-    is_absent,
     is_static,
+    lacks_driver,
 )
 from kschedx.model.ecosystem.event_phrases import Meaning
 from kschedx.model.ecosystem.scheduler_advice import PRE_BIND_REASON
-from kschedx.model.ecosystem.start_failures import LASTING
-from kschedx.model.ecosystem.storage_drivers import MIGRATED
+from kschedx.model.ecosystem.start_failures import LASTING_ERRORS
+from kschedx.model.ecosystem.storage_drivers import MIGRATED_PROVISIONERS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
 
-def recorded_timeout(pod: Pod) -> str:
+def recorded_binding_failure(pod: Pod) -> str:
     """Return the pod's scheduler message if it says that binding a volume failed; otherwise ""."""
     condition = pod.condition("PodScheduled")
     return condition.message if condition and re.search(PRE_BIND_REASON, condition.message) else ""
@@ -82,7 +82,7 @@ class AwaitedClaim(Record):
             yield from next_obstacle_rows(evidence)
         elif self.node in evidence.attempt.feasible:
             yield Row(Label.NODES, f"the pod fits {self.node}, once it has the volume")
-        if recorded_timeout(evidence.pod):
+        if recorded_binding_failure(evidence.pod):
             text = "the scheduler has waited for the volume in vain, and tries again"
             yield Row(Label.REPORTED, text, source=recorded_origin(evidence), is_detail=True)
 
@@ -103,12 +103,12 @@ def awaited_claims(evidence: Evidence) -> Iterator[AwaitedClaim]:
         if selected_node and attempt.traces:
             # With WaitForFirstConsumer, this annotation tells the provisioner to begin.
             yield AwaitedClaim(claim, storage_class, driver, selected_node, requested=True)
-        elif claim in immediate_claims and not free_volume(claim, snapshot):
+        elif claim in immediate_claims and not bindable_volume_name(claim, snapshot):
             # With Immediate binding, the provisioner begins as soon as the claim exists.
             yield AwaitedClaim(claim, storage_class, driver, "", requested=True)
-        elif attempt.winners and not free_volume(claim, snapshot):
+        elif attempt.winners and not bindable_volume_name(claim, snapshot):
             # No node is selected now. Only a recorded failure shows an earlier request.
-            requested = bool(recorded_timeout(evidence.pod))
+            requested = bool(recorded_binding_failure(evidence.pod))
             yield AwaitedClaim(claim, storage_class, driver, attempt.winners[0], requested)
 
 
@@ -117,25 +117,25 @@ def _awaited_claim(key: str, evidence: Evidence) -> AwaitedClaim:
     return next(awaited for awaited in awaited_claims(evidence) if key_of(awaited.claim) == key)
 
 
-def free_volume(claim: PersistentVolumeClaim, snapshot: Snapshot) -> str:
+def bindable_volume_name(claim: PersistentVolumeClaim, snapshot: Snapshot) -> str:
     """Return the name of an existing volume that the claim could bind to, or else ""."""
     try:
-        finder = MatchFinder(snapshot.all(PersistentVolume).values(), Release().minor)
+        finder = VolumeMatcher(snapshot.all(PersistentVolume).values(), Release().minor)
         volume = finder.matches(claim).volume_for_any_node(())
     except SelectorError:
         return ""
     return volume.name if volume is not None else ""
 
 
-def driver_on_nodes(driver: str, evidence: Evidence) -> Need:
+def driver_need(driver: str, evidence: Evidence) -> Need:
     """Return the need for a CSI driver on the nodes that fit the pod, or else on all nodes."""
     return Need(NeedKind.MOUNT, driver, tuple(evidence.attempt.feasible or evidence.cluster.nodes))
 
 
-def is_installed(driver: str, evidence: Evidence) -> bool:
+def is_driver_installed(driver: str, evidence: Evidence) -> bool:
     """Return whether the cluster has the CSIDriver object or a workload of the driver."""
     # The driver's node plugin meets the first need, and its provisioner the second.
-    needs = (driver_on_nodes(driver, evidence), Need(NeedKind.VOLUME, driver))
+    needs = (driver_need(driver, evidence), Need(NeedKind.VOLUME, driver))
     if evidence.snapshot.get(CSIDriver, driver) is not None:
         return True
     return any(evidence.actor(need).certainty is not Certainty.POSSIBLE for need in needs)
@@ -161,7 +161,7 @@ class ProvisioningFailed(ClaimDiagnosis):
             claims = [claim for _, claim in claims_of(evidence.pod, snapshot)]
         else:
             claims = [awaited.claim for awaited in awaited_claims(evidence)]
-        scheduler_message = recorded_timeout(evidence.pod)
+        scheduler_message = recorded_binding_failure(evidence.pod)
         for claim in claims:
             gave_up = f'provisioning failed for PVC "{claim.name}"' in scheduler_message
             if not claim.spec.volume_name and (gave_up or provisioning_failure(claim, evidence)):
@@ -171,7 +171,7 @@ class ProvisioningFailed(ClaimDiagnosis):
         return None
 
     def reason(self, evidence: Evidence) -> str:
-        failure = provisioning_failure(self.item(evidence), evidence)
+        failure = provisioning_failure(self.claim_object(evidence), evidence)
         if zone := zone_without_node(failure, evidence):
             return f"its claim {self.name} needs a volume in zone {zone}, which has no node"
         quotation = f' ("{failure.gist}")' if failure and failure.gist else ""
@@ -179,14 +179,14 @@ class ProvisioningFailed(ClaimDiagnosis):
         return f"{provisioner} fails to create the volume for its claim {self.name}{quotation}"
 
     def origin(self, evidence: Evidence) -> Origin | None:
-        failure = provisioning_failure(self.item(evidence), evidence)
+        failure = provisioning_failure(self.claim_object(evidence), evidence)
         return failure.source if failure else recorded_origin(evidence)
 
     def shared_reason(self, evidence: Evidence) -> str:
         return f"{self.driver or 'Kubernetes'} fails to create its volume"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        if failure := provisioning_failure(self.item(evidence), evidence):
+        if failure := provisioning_failure(self.claim_object(evidence), evidence):
             yield Row.of(Label.REPORTED, failure.summary(evidence.cluster.calendar))
         else:
             yield Row(
@@ -203,10 +203,10 @@ class ProvisioningFailed(ClaimDiagnosis):
                 yield Row(Label.FOUND, f"nodes in {noun_and_names('zone', other_zones)}")
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        failure = provisioning_failure(self.item(evidence), evidence)
+        failure = provisioning_failure(self.claim_object(evidence), evidence)
         if failure is None or failure.is_stale(evidence.cluster.calendar):
             return None
-        is_permanent = failure.meaning in LASTING or zone_without_node(failure, evidence)
+        is_permanent = failure.meaning in LASTING_ERRORS or zone_without_node(failure, evidence)
         return STAYS if is_permanent else None
 
     def needs(self, evidence: Evidence) -> Iterable[Need]:
@@ -218,7 +218,7 @@ def zones_with_nodes(evidence: Evidence) -> set[str]:
     return label_values(ZONE, evidence) | label_values(BETA_ZONE, evidence)
 
 
-def zone_without_node(failure: Reported | None, evidence: Evidence) -> str:
+def zone_without_node(failure: ReportedMessage | None, evidence: Evidence) -> str:
     """Return the zone in which the provisioner has found no node, according to `failure`.
 
     Return "" if the failure names no such zone, or if the zone has a node by now.
@@ -228,7 +228,9 @@ def zone_without_node(failure: Reported | None, evidence: Evidence) -> str:
     return "" if zone in zones_with_nodes(evidence) else zone
 
 
-def provisioning_failure(claim: PersistentVolumeClaim, evidence: Evidence) -> Reported | None:
+def provisioning_failure(
+    claim: PersistentVolumeClaim, evidence: Evidence
+) -> ReportedMessage | None:
     """Return the event on the claim's last provisioning failure.
 
     Return None if there is no such event, if provisioning has succeeded since, or if the event is
@@ -268,7 +270,7 @@ class ProvisionerAbsent(ClaimDiagnosis):
         for awaited in awaited_claims(evidence):
             # This event comes from the provisioner itself, so it shows that there is one.
             start_event = latest_event(evidence.snapshot, awaited.claim, "Provisioning")
-            if start_event is None and is_absent(awaited.storage_class, evidence.snapshot):
+            if start_event is None and lacks_driver(awaited.storage_class, evidence.snapshot):
                 return cls(key_of(awaited.claim), awaited.storage_class.name, awaited.driver)
         return None
 
@@ -277,7 +279,11 @@ class ProvisionerAbsent(ClaimDiagnosis):
         snapshot = evidence.snapshot
         for key, claim in claims_of(evidence.pod, snapshot):
             storage_class = snapshot.get(StorageClass, storage_class_name(claim))
-            if not claim.spec.volume_name and storage_class and is_absent(storage_class, snapshot):
+            if (
+                not claim.spec.volume_name
+                and storage_class
+                and lacks_driver(storage_class, snapshot)
+            ):
                 driver = driver_of(storage_class, snapshot)
                 yield make_remark(
                     "provisioner-not-registered",
@@ -299,13 +305,15 @@ class ProvisionerAbsent(ClaimDiagnosis):
         yield Row(Label.FOUND, f"{found} on the nodes")
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        may_start = is_installed(self.driver, evidence) and not self.meant_provisioner(evidence)
+        may_start = is_driver_installed(self.driver, evidence) and not self.meant_provisioner(
+            evidence
+        )
         return waiting_outlook("the driver runs") if may_start else STAYS
 
     def needs(self, evidence: Evidence) -> Iterable[Need]:
         if self.meant_provisioner(evidence):
             return ()
-        return driver_on_nodes(self.driver, evidence), Need(NeedKind.VOLUME, self.driver)
+        return driver_need(self.driver, evidence), Need(NeedKind.VOLUME, self.driver)
 
     def meant_provisioner(self, evidence: Evidence) -> str:
         """Return the provisioner whose name the claim's class probably misspells, or ""."""
@@ -326,7 +334,7 @@ def _find_intended_provisioner(storage_class: str, snapshot: Snapshot) -> str:
     volumes = snapshot.all(PersistentVolume)
     known = _registered_drivers(snapshot)
     known |= {volume.metadata.annotations.get(PROVISIONED_BY, "") for volume in volumes.values()}
-    if name in known or name in MIGRATED or snapshot.get(CSIDriver, name) is not None:
+    if name in known or name in MIGRATED_PROVISIONERS or snapshot.get(CSIDriver, name) is not None:
         return ""
     similar_name = likely_intended_name(name, known)
     # The first word names the product, so efs.csi.aws.com is no misspelling of ebs.csi.aws.com.
@@ -393,7 +401,7 @@ class VolumeNotCreated(ClaimDiagnosis):
 
         A misspelling is suspected only if the volume is overdue and no provisioner has begun.
         """
-        has_begun = latest_event(evidence.snapshot, self.item(evidence), "Provisioning")
+        has_begun = latest_event(evidence.snapshot, self.claim_object(evidence), "Provisioning")
         if has_begun or not self.overdue:
             return ""
         return _find_intended_provisioner(self.storage_class, evidence.snapshot)
@@ -418,8 +426,8 @@ def _volume_need(awaited: AwaitedClaim, evidence: Evidence) -> Need:
     # Without this condition, the scheduler's first attempt chose the node. So the wait began as
     # soon as both the pod and the claim existed.
     if evidence.pod.condition("PodScheduled") is None:
-        waited_seconds = max(waited_seconds, evidence.lasted([claim]) or 0)
-    if recorded_timeout(evidence.pod):
+        waited_seconds = max(waited_seconds, evidence.seconds_together_with([claim]) or 0)
+    if recorded_binding_failure(evidence.pod):
         waited_seconds = max(waited_seconds, _BIND_TIMEOUT_SECONDS)
     if not awaited.node:  # the class binds immediately, so the wait began with the claim
         claim_age = evidence.seconds_since(claim.metadata.creation_timestamp)

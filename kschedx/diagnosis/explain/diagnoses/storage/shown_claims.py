@@ -14,7 +14,7 @@ from typing import Final
 from kschedx.base.words import format_count, inflect, join_few_names, join_names, noun_and_names
 from kschedx.diagnosis.explain.diagnoses.scheduler.shown_states import ShownState, StateKind
 from kschedx.diagnosis.explain.diagnoses.storage.claims import claims_of
-from kschedx.diagnosis.explain.diagnoses.storage.matching import differences
+from kschedx.diagnosis.explain.diagnoses.storage.matching import volume_differences
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.reported.recorded import quoted_reason
 from kschedx.diagnosis.rows.row import Label, Row
@@ -47,7 +47,7 @@ _FIELD_BY_FACT: Final = {
 """The field of the claim or the volume from which each fact of a `Difference` is computed."""
 
 
-def shown_claims(evidence: Evidence) -> Iterator[ShownState]:
+def pending_claim_states(evidence: Evidence) -> Iterator[ShownState]:
     """Yield the state of each of the pod's Pending claims.
 
     Yield nothing if the scheduler's message gives a reason that is not about a claim.
@@ -57,10 +57,10 @@ def shown_claims(evidence: Evidence) -> Iterator[ShownState]:
         return
     for _, claim in claims_of(evidence.pod, evidence.snapshot):
         if claim.status.phase == "Pending":
-            yield from shown_claim(claim, evidence)
+            yield from states_of_claim(claim, evidence)
     if guessed_claim := _guess_claim_of_pod(evidence):
         doubt = Row(Label.UNSURE, "the input does not show that the pod uses this claim")
-        for state in shown_claim(guessed_claim, evidence, "the claim in the input"):
+        for state in states_of_claim(guessed_claim, evidence, "the claim in the input"):
             yield state._replace(rows=(*state.rows, doubt))
 
 
@@ -83,7 +83,7 @@ def _guess_claim_of_pod(evidence: Evidence) -> PersistentVolumeClaim | None:
     return failing_claims[0] if len(failing_claims) == 1 else None
 
 
-def shown_claim(
+def states_of_claim(
     claim: PersistentVolumeClaim, evidence: Evidence, subject: str = ""
 ) -> Iterator[ShownState]:
     """Yield the state of one unbound claim; nothing if the input shows no more than its phase.
@@ -165,12 +165,14 @@ def known_differences(
     unknown_fields = snapshot.unknown_fields_of(claim) | snapshot.unknown_fields_of(volume)
     return [
         phrase
-        for phrase, facts in differences(claim, volume)
+        for phrase, facts in volume_differences(claim, volume)
         if unknown_fields.isdisjoint(map(_FIELD_BY_FACT.get, facts))
     ]
 
 
-def free_volumes(claim: PersistentVolumeClaim, snapshot: Snapshot) -> list[PersistentVolume]:
+def possibly_matching_volumes(
+    claim: PersistentVolumeClaim, snapshot: Snapshot
+) -> list[PersistentVolume]:
     """Return the volumes that match the claim, as far as the input shows both."""
     volumes = snapshot.all(PersistentVolume).values()
     # A claim with a volumeName accepts only that volume.
@@ -178,7 +180,7 @@ def free_volumes(claim: PersistentVolumeClaim, snapshot: Snapshot) -> list[Persi
     return [volume for volume in candidates if not known_differences(claim, volume, snapshot)]
 
 
-def volume_place(volume: PersistentVolume, evidence: Evidence) -> str:
+def unmet_volume_affinity(volume: PersistentVolume, evidence: Evidence) -> str:
     """Return the volume's node affinity, such as "zone=a", if it may be why the pod has no node.
 
     That is so if the scheduler found no volume to bind, and no node in the input satisfies the
@@ -201,8 +203,8 @@ def _volume_rows(claim: PersistentVolumeClaim, evidence: Evidence) -> Iterator[R
     """Yield rows on the volumes that may match the claim, or else on the closest volume."""
     snapshot = evidence.snapshot
     volumes = snapshot.all(PersistentVolume).values()
-    matching = free_volumes(claim, snapshot)
-    if len(matching) == 1 and (place := volume_place(matching[0], evidence)):
+    matching = possibly_matching_volumes(claim, snapshot)
+    if len(matching) == 1 and (place := unmet_volume_affinity(matching[0], evidence)):
         yield _found_row(f"volume {matching[0].name} may match, but is only for nodes with {place}")
     elif matching:
         names = [volume.name for volume in matching]

@@ -18,11 +18,11 @@ from kschedx.diagnosis.explain.diagnoses.storage.claims import (
     ClaimDiagnosis,
     VolumeLocation,
     decisive_volume_problems,
-    other_groups,
+    nodes_out_of_reach,
     other_node_rows,
-    out_of_reach,
-    place_row,
+    other_rejection_groups,
     unreachable_volume,
+    volume_location_row,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.outlook import (
@@ -32,7 +32,7 @@ from kschedx.diagnosis.explain.forecasts.outlook import (
     waiting_outlook,
 )
 from kschedx.diagnosis.explain.rejections.funnel_rows import describe_obstacle
-from kschedx.diagnosis.explain.remark import NAMED_OBJECTS, Remark, make_remark
+from kschedx.diagnosis.explain.remark import MAX_NAMED_OBJECTS, Remark, make_remark
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import (
@@ -74,7 +74,8 @@ class ClaimTiedToNode(ClaimDiagnosis):
         # The claim rules out all nodes but the selected one. Find out what is wrong with that node.
         ruled_out = decisive_volume_problems(evidence, ProvisionedElsewhere)
         obstacle = (
-            describe_obstacle(other_groups(evidence, ruled_out), evidence) or "cannot take it"
+            describe_obstacle(other_rejection_groups(evidence, ruled_out), evidence)
+            or "cannot take it"
         )
         node_state = obstacle if self.node_exists else "no longer exists"
         return f"its claim {self.name} is tied to {self.node}, which {node_state}"
@@ -229,7 +230,7 @@ class VolumeUnreachable(ClaimDiagnosis):
         if cause is None:
             return None
         place = VolumeLocation.of(cause, evidence.snapshot)
-        unlabelled = tuple(islice(_unlabelled_nodes(place, evidence), NAMED_OBJECTS))
+        unlabelled = tuple(islice(_unlabelled_nodes(place, evidence), MAX_NAMED_OBJECTS))
         return cls(cause.claim, cause.volume, place.key, place.values, unlabelled)
 
     @property
@@ -245,7 +246,7 @@ class VolumeUnreachable(ClaimDiagnosis):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if self.is_empty_zone(evidence):
-            yield place_row(self.place, self.claim, evidence)
+            yield volume_location_row(self.place, self.claim, evidence)
             zones = {node.labels.get(self.label, "") for node in evidence.cluster.nodes.values()}
             if other_zones := sorted(zones - {""}):
                 yield Row(Label.FOUND, f"nodes only in {join_names(other_zones)}")
@@ -303,7 +304,7 @@ class VolumeLabelConflict(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        if not out_of_reach(evidence):
+        if not nodes_out_of_reach(evidence):
             return None
         # Pairs of a node and the cause for which it rejects the pod.
         label_rejections = evidence.causes.on_nodes(VolumeInOtherZone)
@@ -349,7 +350,7 @@ class VolumesApart(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        ruled_out_nodes = out_of_reach(evidence)
+        ruled_out_nodes = nodes_out_of_reach(evidence)
         if not ruled_out_nodes or len(ruled_out_nodes) < len(evidence.cluster.nodes):
             return None
         causes: list[VolumeOutOfReach | VolumeInOtherZone]

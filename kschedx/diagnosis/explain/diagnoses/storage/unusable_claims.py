@@ -127,7 +127,7 @@ class ClaimMissing(ClassDiagnosis):
         """Yield a row on the existing claims that the pod's author may have meant."""
         claims = evidence.snapshot.all(PersistentVolumeClaim).values()
         other_namespaces = sorted(claim.namespace for claim in claims if claim.name == self.name)
-        if similar := self.similar(evidence):
+        if similar := self.similar_claim_name(evidence):
             yield Row(Label.FOUND, f"claim {similar}, with a similar name")
         elif other_namespaces:
             namespaces = noun_and_names("namespace", other_namespaces)
@@ -144,11 +144,11 @@ class ClaimMissing(ClassDiagnosis):
             return
         if self.creator:
             yield controller_need(evidence, certain=self.is_ephemeral and evidence.has_no_events)
-        elif not self.similar(evidence):
+        elif not self.similar_claim_name(evidence):
             yield Need.of_object("claim", self.name)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        is_misspelt = not self.creator and self.similar(evidence)
+        is_misspelt = not self.creator and self.similar_claim_name(evidence)
         if self.quota or is_misspelt or controller_need(evidence).overdue:
             return STAYS
         return waiting_outlook(
@@ -160,7 +160,7 @@ class ClaimMissing(ClassDiagnosis):
         """Whether the missing claim is that of a generic ephemeral volume."""
         return self.creator == CONTROLLER_MANAGER
 
-    def similar(self, evidence: Evidence) -> str:
+    def similar_claim_name(self, evidence: Evidence) -> str:
         """Return the name of a claim that the pod may have misspelled, or "" if there is none."""
         mounted = dict(claims_of(evidence.pod, evidence.snapshot))
         claims = evidence.snapshot.all(PersistentVolumeClaim).items()
@@ -172,7 +172,9 @@ class ClaimMissing(ClassDiagnosis):
         return likely_intended_name(self.name, unmounted_names)
 
     def meant_values(self, evidence: Evidence) -> Iterator[MeantValue]:
-        if not (self.is_ephemeral or self.creator) and (similar := self.similar(evidence)):
+        if not (self.is_ephemeral or self.creator) and (
+            similar := self.similar_claim_name(evidence)
+        ):
             yield MeantValue("claimName", self.name, similar)
 
 
@@ -254,7 +256,7 @@ class ClaimTerminating(ClaimDiagnosis):
         yield from next_obstacle_rows(evidence)
 
     def needs(self, evidence: Evidence) -> Iterable[Need]:
-        return finalizer_needs(self.item(evidence), evidence)
+        return finalizer_needs(self.claim_object(evidence), evidence)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         # A StatefulSet creates its claim again. Any other claim has to be created by a person.
@@ -345,12 +347,16 @@ class VolumeLost(ClaimDiagnosis):
         return None if cause.claim in unbound else cls(cause.claim, cause.volume)
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        found = "it is no longer bound to the claim" if self.exists(evidence) else "no such volume"
+        found = (
+            "it is no longer bound to the claim"
+            if self.volume_exists(evidence)
+            else "no such volume"
+        )
         yield Row(Label.NEEDS, f"PersistentVolume {self.volume}")
         yield Row(Label.FOUND, found)
         yield from next_obstacle_rows(evidence)
 
-    def exists(self, evidence: Evidence) -> bool:
+    def volume_exists(self, evidence: Evidence) -> bool:
         """Return whether the PersistentVolume still exists."""
         return evidence.snapshot.get(PersistentVolume, self.volume) is not None
 

@@ -26,9 +26,9 @@ from kschedx.model.cluster.claims import (
     satisfies_volume_affinity,
     volume_node_affinity,
 )
-from kschedx.model.cluster.dead_nodes import DeadNodes, silence_of
+from kschedx.model.cluster.dead_nodes import DeadNodes, describe_unresponsive_nodes
 from kschedx.model.cluster.ownership import workload_kind
-from kschedx.model.cluster.workload_progress import active_pods, on_dead_nodes
+from kschedx.model.cluster.workload_progress import active_pods, pods_on_dead_nodes
 
 
 class HeldByDeadNode(WorkloadDiagnosis):
@@ -59,7 +59,7 @@ class HeldByDeadNode(WorkloadDiagnosis):
             isinstance(item, Workload) and subject.state.missing and not item.one_per_node
         )
         stuck_pods = []
-        for pod in on_dead_nodes(subject.pods, evidence.snapshot):
+        for pod in pods_on_dead_nodes(subject.pods, evidence.snapshot):
             # A StatefulSet always waits until the old pod is gone. Another workload seems to wait
             # only if it lacks replicas while the old pod is terminating.
             has_identity = workload_kind(pod.metadata.controller).has_ordinals
@@ -87,7 +87,7 @@ class HeldByDeadNode(WorkloadDiagnosis):
         return f"has {format_count(len(self.pods), 'pod')} down"
 
     def reason(self, evidence: Evidence) -> str:
-        names = evidence.names(self.pods)
+        names = evidence.join_short_names(self.pods)
         if isinstance(subject_of(evidence).item, Node):
             return f"it does not respond, so {names} cannot stop"
         if all(pod.terminating for pod in self._pods(evidence)):
@@ -158,10 +158,12 @@ class PodsOnDeadNode(WorkloadDiagnosis):
         return f"has {format_count(len(self.pods), 'pod')} down"
 
     def reason(self, evidence: Evidence) -> str:
-        return silence_of(self.nodes)
+        return describe_unresponsive_nodes(self.nodes)
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        yield Row(Label.FOUND, f"{evidence.names(self.pods)} on {join_few_names(self.nodes)}")
+        yield Row(
+            Label.FOUND, f"{evidence.join_short_names(self.pods)} on {join_few_names(self.nodes)}"
+        )
         pods = subject_of(evidence).pods
         ready_count = sum(pod.ready and pod.key not in self.pods for pod in active_pods(pods))
         yield Row(Label.FOUND, f"{format_count(ready_count, 'Ready pod')} on other nodes")

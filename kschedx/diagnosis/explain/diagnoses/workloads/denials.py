@@ -26,7 +26,7 @@ class Denied(Refused):
     @property
     def rule(self) -> str:
         """The violated rule in words, which name the webhook or policy that denies the pods."""
-        denying_object = self.kind.it(self.name)
+        denying_object = self.kind.name_object(self.name)
         return f"the rule of {denying_object}"
 
     def message(self, evidence: Evidence) -> str:

@@ -13,9 +13,9 @@ from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.diagnosis.explain.diagnoses.workloads.permissions import lacks_permission
 from kschedx.diagnosis.explain.diagnoses.workloads.states import (
     WorkloadDiagnosis,
-    cause_of,
+    count_unseen_pods,
+    not_created_cause,
     subject_of,
-    unseen_pods,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waiting_outlook
@@ -26,7 +26,7 @@ from kschedx.model.api.core import Namespace
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import LimitRange
 from kschedx.model.cluster.clock import age_of
-from kschedx.model.cluster.events import Reported
+from kschedx.model.cluster.events import ReportedMessage
 from kschedx.model.cluster.names import object_name
 from kschedx.model.cluster.needs import RETRY_SECONDS, Need, NeedKind
 from kschedx.model.cluster.ownership import pods_in_namespace, workload_kind
@@ -35,20 +35,20 @@ from kschedx.model.cluster.pod_creation import (
 )
 from kschedx.model.cluster.quotas import QuotaRefusal, counted_resource
 from kschedx.model.cluster.reported_refusals import (
-    KINDS,
-    RECORDED,
+    CREATION_REFUSED,
+    REFUSAL_KINDS,
     RefusalKind,
-    demands_amounts,
+    quota_demands_amounts,
     refusal_in,
 )
 from kschedx.model.cluster.statements import Origin
 from kschedx.model.cluster.webhooks import selected_namespaces, webhooks_named
-from kschedx.model.cluster.workload import ENDED, NO_REPLICA_SET, finalized_objects
+from kschedx.model.cluster.workload import NO_REPLICA_SET, REFUSAL_ENDED, finalizer_holders
 from kschedx.model.ecosystem.event_phrases import Meaning
-from kschedx.model.snapshot.admission.pod_security import ENFORCE, violations_in
+from kschedx.model.snapshot.admission.pod_security import ENFORCE_LABEL, violations_in
 
 
-def recorded_refusal(evidence: Evidence) -> Reported | None:
+def recorded_refusal(evidence: Evidence) -> ReportedMessage | None:
     """Return the API server's refusal as the controller has recorded it; None without a record."""
     for cause in subject_of(evidence).state.not_created:
         if cause.report:
@@ -56,10 +56,10 @@ def recorded_refusal(evidence: Evidence) -> Reported | None:
     return None
 
 
-def demands(evidence: Evidence) -> bool:
+def quota_requires_amounts(evidence: Evidence) -> bool:
     """Return whether the recorded refusal says that a quota requires requests or limits."""
     recorded = recorded_refusal(evidence)
-    return recorded is not None and demands_amounts(recorded)
+    return recorded is not None and quota_demands_amounts(recorded)
 
 
 class Refused(WorkloadDiagnosis):
@@ -67,7 +67,7 @@ class Refused(WorkloadDiagnosis):
 
     is_fault = True
     remedy: ClassVar[str]
-    """A template of the advice for the user. `fill` replaces its placeholders."""
+    """A template of the advice for the user. `fill_template` replaces its placeholders."""
     look_for: ClassVar[str] = "its limits and defaults"
     """What the user should look for when running `kubectl describe` on the refusing object."""
 
@@ -76,7 +76,7 @@ class Refused(WorkloadDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        refusal = cause_of(evidence, cls.code)
+        refusal = not_created_cause(evidence, cls.code)
         recorded = recorded_refusal(evidence)
         if refusal is None and recorded is not None:
             refusal = refusal_in(recorded)
@@ -87,25 +87,25 @@ class Refused(WorkloadDiagnosis):
     @property
     def kind(self) -> RefusalKind:
         """The wording for this kind of refusal, or else the wording for any recorded error."""
-        return KINDS.get(self.code, KINDS[RECORDED])
+        return REFUSAL_KINDS.get(self.code, REFUSAL_KINDS[CREATION_REFUSED])
 
-    def fill(self, text: str, evidence: Evidence) -> str:
+    def fill_template(self, text: str, evidence: Evidence) -> str:
         """Replace the placeholders in a template such as "{it} forbids {them}".
 
         {it} is the object that refuses, such as "ResourceQuota team", and {them} is what is
         refused.
         """
-        if cause_of(evidence, NO_REPLICA_SET):
+        if not_created_cause(evidence, NO_REPLICA_SET):
             refused = "its new ReplicaSet"
-        elif subject_of(evidence).state.missing > 1 and not self.holds_rollout(evidence):
+        elif subject_of(evidence).state.missing > 1 and not self.blocks_only_rollout(evidence):
             refused = "them"  # the headline has just mentioned the missing pods
         else:
             refused = "new pods"
-        return text.format(it=self.kind.it(self.name), them=refused)
+        return text.format(it=self.kind.name_object(self.name), them=refused)
 
     def refusal(self, evidence: Evidence) -> CreationRefusal:
         """Return the replayed refusal, or else the one that the controller reports."""
-        replayed = cause_of(evidence, self.code)
+        replayed = not_created_cause(evidence, self.code)
         recorded = recorded_refusal(evidence)
         if isinstance(replayed, CreationRefusal):
             return replayed
@@ -122,7 +122,11 @@ class Refused(WorkloadDiagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         refusal = self.refusal(evidence)
-        return self.fill(self.kind.cause, evidence) if refusal.report else refusal_reason(refusal)
+        return (
+            self.fill_template(self.kind.cause, evidence)
+            if refusal.report
+            else refusal_reason(refusal)
+        )
 
     def origin(self, evidence: Evidence) -> Origin | None:
         report = self.refusal(evidence).report
@@ -134,7 +138,7 @@ class Refused(WorkloadDiagnosis):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         yield from self.refusal_rows(evidence)
-        if self.holds_rollout(evidence):
+        if self.blocks_only_rollout(evidence):
             old_pods = format_count(subject_of(evidence).state.existing, "pod")
             text = f"needs a new pod first, and keeps its {old_pods} until then"
             # Only against a quota would it help to stop an old pod first.
@@ -162,13 +166,13 @@ class NamespaceTerminating(Refused):
         return not isinstance(item, Namespace) or age is None or age > RETRY_SECONDS
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        if item := finalized_objects(evidence.snapshot).get(self.name):
+        if item := finalizer_holders(evidence.snapshot).get(self.name):
             name = object_name(item, self.name)
             finalizers = join_few_names(item.metadata.finalizers)
             yield Row(Label.FOUND, f"{name} holds the namespace with the finalizer {finalizers}")
 
     def needs(self, evidence: Evidence) -> Iterable[Need]:
-        item = finalized_objects(evidence.snapshot).get(self.name)
+        item = finalizer_holders(evidence.snapshot).get(self.name)
         return () if item is None else finalizer_needs(item, evidence)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
@@ -270,7 +274,7 @@ class WebhookFails(Refused):
 def enforced_level(evidence: Evidence) -> str:
     """Return the Pod Security level that the pod's namespace enforces, or "" if none is known."""
     namespace = evidence.snapshot.get(Namespace, evidence.pod.namespace)
-    return namespace.metadata.labels.get(ENFORCE, "") if namespace is not None else ""
+    return namespace.metadata.labels.get(ENFORCE_LABEL, "") if namespace is not None else ""
 
 
 class PodSecurityViolated(Refused):
@@ -281,12 +285,18 @@ class PodSecurityViolated(Refused):
 
     def reason(self, evidence: Evidence) -> str:
         level = enforced_level(evidence)
-        return self.fill(self.kind.cause, evidence) + (f" at the level {level}" if level else "")
+        return self.fill_template(self.kind.cause, evidence) + (
+            f" at the level {level}" if level else ""
+        )
 
     def refusal_rows(self, evidence: Evidence) -> Iterable[Row]:
         refusal = self.refusal(evidence)
         recorded = recorded_refusal(evidence)
-        if recorded and not refusal.injected and (violations := violations_in(recorded.text)):
+        if (
+            recorded
+            and not refusal.injected_container
+            and (violations := violations_in(recorded.text))
+        ):
             return [Row(Label.REPORTED, f'it objects to "{violations}"', source=recorded.source)]
         return refusal_rows(refusal)
 
@@ -320,8 +330,12 @@ class QuotaExceeded(Refused):
     look_for = "Used and Hard of each resource"
 
     def reason(self, evidence: Evidence) -> str:
-        if demands(evidence) and not isinstance(cause_of(evidence, self.code), QuotaRefusal):
-            return self.fill("{it} requires requests or limits that its pods lack", evidence)
+        if quota_requires_amounts(evidence) and not isinstance(
+            not_created_cause(evidence, self.code), QuotaRefusal
+        ):
+            return self.fill_template(
+                "{it} requires requests or limits that its pods lack", evidence
+            )
         return super().reason(evidence)
 
     def refusal_rows(self, evidence: Evidence) -> Iterator[Row]:
@@ -331,7 +345,9 @@ class QuotaExceeded(Refused):
             yield from super().refusal_rows(evidence)
             return
         # A stuck rollout needs room for just one more pod to go on.
-        pods_needed = 1 if self.holds_rollout(evidence) else state.missing - unseen_pods(evidence)
+        pods_needed = (
+            1 if self.blocks_only_rollout(evidence) else state.missing - count_unseen_pods(evidence)
+        )
         for refusal in state.not_created:
             if isinstance(refusal, QuotaRefusal) and refusal.quota == first_refusal.quota:
                 yield from refusal_rows(refusal, pods_needed)
@@ -419,7 +435,7 @@ class CreationRefused(Refused):
 
     def reason(self, evidence: Evidence) -> str:
         if self._lacks_permission(evidence):
-            return self.fill("its controller is forbidden to create {them}", evidence)
+            return self.fill_template("its controller is forbidden to create {them}", evidence)
         return super().reason(evidence)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
@@ -429,19 +445,19 @@ class CreationRefused(Refused):
 class RefusalEnded(WorkloadDiagnosis):
     """The cause of a reported refusal is gone, and the controller has not tried again yet."""
 
-    code = ENDED
+    code = REFUSAL_ENDED
     helps = "Wait up to 17 minutes for the next try, or annotate the object that creates the pods."
     fixed_reason = "its controller has not tried again since a refusal ended"
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        return None if cause_of(evidence, cls.code) is None else cls()
+        return None if not_created_cause(evidence, cls.code) is None else cls()
 
     def is_finding(self, evidence: Evidence) -> bool:
         return True  # it passes by itself, but pods are missing for minutes until then
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        if replayed := cause_of(evidence, self.code):
+        if replayed := not_created_cause(evidence, self.code):
             yield Row(Label.FOUND, replayed.message)
         # After failures, a controller pauses for up to 1000 seconds, which is about 17 minutes.
         text = "if the refusal ended more than 17m ago, check kube-controller-manager"

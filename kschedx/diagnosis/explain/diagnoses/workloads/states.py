@@ -18,7 +18,7 @@ from kschedx.diagnosis.explain.forecasts.preemption_rows import name_pods
 from kschedx.diagnosis.explain.leads.waits import is_set_by_a_product
 from kschedx.diagnosis.explain.reported.placement import is_rejected, rejected_pods
 from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.diagnosis.rows.workloads import what_was_read
+from kschedx.diagnosis.rows.workloads import rows_on_what_was_read
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.other_object import OtherObject
@@ -32,7 +32,11 @@ from kschedx.model.api.workloads.workload import Scalable, Workload, is_suspende
 from kschedx.model.cluster import workload_progress as progress
 from kschedx.model.cluster.budgets import format_budget_limit
 from kschedx.model.cluster.clock import CONTROLLER_SECONDS, age_of
-from kschedx.model.cluster.daemon_pods import misspelled_selector, nearest_node, why_excluded
+from kschedx.model.cluster.daemon_pods import (
+    describe_misspelled_selector,
+    nearest_node,
+    why_excluded,
+)
 from kschedx.model.cluster.health import CRASHED_ONCE, Fault, fault_of
 from kschedx.model.cluster.held_nodes import held_nodes
 from kschedx.model.cluster.needs import Need, NeedKind
@@ -51,7 +55,7 @@ def subject_of(evidence: Evidence) -> Subject:
     return evidence.subject
 
 
-def cause_of(evidence: Evidence, code: str) -> NotCreated | None:
+def not_created_cause(evidence: Evidence, code: str) -> NotCreated | None:
     """Return the reason with this code why the subject's pods are not created, or None."""
     causes = subject_of(evidence).state.not_created
     return next((cause for cause in causes if cause.code == code), None)
@@ -62,7 +66,7 @@ def _has_own_pods(item: Object) -> bool:
     return isinstance(item, Workload | CronJob | OtherObject)
 
 
-def unseen_pods(evidence: Evidence) -> int:
+def count_unseen_pods(evidence: Evidence) -> int:
     """Return how many pods the workload's status counts beyond those in the input.
 
     The result is 0 unless the input is known to have only some of the cluster's pods.
@@ -91,13 +95,13 @@ class WorkloadDiagnosis(Diagnosis):
         """Return whether this is a problem to report, rather than an intended or passing state."""
         return self.is_fault
 
-    def holds_rollout(self, evidence: Evidence) -> bool:
+    def blocks_only_rollout(self, evidence: Evidence) -> bool:
         """Return whether the fault blocks only the additional pods of a rollout.
 
         The workload then still has as many pods as its spec asks for.
         """
         item = subject_of(evidence).item
-        existing = subject_of(evidence).state.existing + unseen_pods(evidence)
+        existing = subject_of(evidence).state.existing + count_unseen_pods(evidence)
         has_all_replicas = isinstance(item, Rollable) and 0 < item.desired_pods <= existing
         return self.is_fault and has_all_replicas
 
@@ -113,9 +117,9 @@ class WorkloadDiagnosis(Diagnosis):
         counts = subject_of(evidence).state
         if REPLICAS in evidence.snapshot.unknown_fields_of(item):
             return "cannot create pods" if self.is_fault else "was not checked"
-        if self.holds_rollout(evidence):
+        if self.blocks_only_rollout(evidence):
             return "is stuck in its rollout"
-        missing = counts.missing - unseen_pods(evidence)
+        missing = counts.missing - count_unseen_pods(evidence)
         if missing > 0:
             # `wanted` includes the surge pods of a rollout. Leave them out of both numbers, unless
             # nothing else is missing.
@@ -124,7 +128,7 @@ class WorkloadDiagnosis(Diagnosis):
                 return self.lacks(missing - surge, counts.wanted - surge)
             return self.lacks(missing, counts.wanted)
         if counts.missing:  # the pods exist, but are not in the input
-            return f"has {format_count(unseen_pods(evidence), 'unchecked pod')}"
+            return f"has {format_count(count_unseen_pods(evidence), 'unchecked pod')}"
         if counts.pending:
             return f"has {format_count(counts.pending, 'Pending pod')}"
         return "has no Pending pod" if counts.existing else "has no pods"
@@ -144,11 +148,13 @@ class Suspended(WorkloadDiagnosis):
         item = subject_of(evidence).item
         if is_suspended(item) or (isinstance(item, CronJob) and item.spec.suspend):
             return cls("suspend")
-        is_paused = cause_of(evidence, "paused") or (isinstance(item, Workload) and item.paused)
+        is_paused = not_created_cause(evidence, "paused") or (
+            isinstance(item, Workload) and item.paused
+        )
         return cls("paused") if is_paused else None
 
     def reason(self, evidence: Evidence) -> str:
-        paused = cause_of(evidence, "paused")
+        paused = not_created_cause(evidence, "paused")
         kind = subject_of(evidence).state.kind
         state = "paused" if self.field == "paused" else "suspended"
         return paused.message if paused else f"the {kind} is {state}"
@@ -178,9 +184,9 @@ class SelectsNoNode(WorkloadDiagnosis):
 
     def is_finding(self, evidence: Evidence) -> bool:
         # A DaemonSet may well be meant for nodes that the cluster does not have now.
-        return bool(misspelled_selector(subject_of(evidence).item, evidence.cluster))
+        return bool(describe_misspelled_selector(subject_of(evidence).item, evidence.cluster))
 
-    def why(self, evidence: Evidence) -> tuple[str, str]:
+    def exclusion_and_remedy(self, evidence: Evidence) -> tuple[str, str]:
         """Return why the DaemonSet excludes the closest node, and what would change that."""
         item = subject_of(evidence).item
         assert isinstance(item, DaemonSet)
@@ -192,7 +198,7 @@ class SelectsNoNode(WorkloadDiagnosis):
         return "no node has the labels that it selects"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        exclusion, _ = self.why(evidence)
+        exclusion, _ = self.exclusion_and_remedy(evidence)
         yield Row(Label.FOUND, f"it {exclusion}")
         if not self.is_finding(evidence):
             yield Row(Label.UNSURE, "it may be meant for nodes that the cluster does not have now")
@@ -218,7 +224,7 @@ class ControllerSilent(WorkloadDiagnosis):
     def recognize(cls, evidence: Evidence) -> Self | None:
         item = subject_of(evidence).item
         snapshot = evidence.snapshot
-        if not progress.is_behind(item, subject_of(evidence).pods, snapshot):
+        if not progress.is_controller_behind(item, subject_of(evidence).pods, snapshot):
             return None
         age = age_of(progress.changed_at(item, snapshot), evidence.cluster.calendar)
         return cls(progress.controller_of(item), age)
@@ -286,11 +292,11 @@ class PodsNotReady(WorkloadDiagnosis):
         pods = subject_of(evidence).pods
         if not _has_own_pods(item):
             return None
-        unready_keys = [pod.key for pod in progress.unready(pods)]
+        unready_keys = [pod.key for pod in progress.started_unready_pods(pods)]
         if not unready_keys:
             return None
         # While pods of an old revision exist, a rollout is under way. Report its new pods first.
-        old_keys = progress.outdated(item, pods, evidence.snapshot)
+        old_keys = progress.outdated_pod_keys(item, pods, evidence.snapshot)
         new_keys = [key for key in unready_keys if key not in old_keys]
         if old_keys and new_keys:
             return cls(tuple(new_keys), in_rollout=True)
@@ -301,19 +307,19 @@ class PodsNotReady(WorkloadDiagnosis):
         pods = (evidence.snapshot.all(Pod)[key] for key in self.pods)
         return ((pod, fault) for pod in pods if (fault := fault_of(pod, evidence.cluster)))
 
-    def lasts(self, evidence: Evidence) -> bool:
+    def fault_persists(self, evidence: Evidence) -> bool:
         """Return whether a pod crashes, or has a fault and is too old to be merely starting."""
         faults = self.faults(evidence)
         return any(fault.container or _is_past_deadline(pod, evidence) for pod, fault in faults)
 
     def is_finding(self, evidence: Evidence) -> bool:
         holds_up_workload = self.in_rollout or subject_of(evidence).state.missing > 0
-        return holds_up_workload and self.lasts(evidence)
+        return holds_up_workload and self.fault_persists(evidence)
 
     def state(self, evidence: Evidence) -> str:
         if not self.in_rollout:
             return super().state(evidence)
-        return "is stuck in its rollout" if self.lasts(evidence) else "is rolling out"
+        return "is stuck in its rollout" if self.fault_persists(evidence) else "is rolling out"
 
     def reason(self, evidence: Evidence) -> str:
         count = len(self.pods)
@@ -347,8 +353,8 @@ class WaitsForOldPod(PodsNotReady):
         pods = subject_of(evidence).pods
         if not (isinstance(item, Rollable) and item.creates_pods_in_order and item.replaces_pods):
             return None
-        unready = progress.unready(pods)
-        old_keys = progress.outdated(item, unready, evidence.snapshot)
+        unready = progress.started_unready_pods(pods)
+        old_keys = progress.outdated_pod_keys(item, unready, evidence.snapshot)
         if not old_keys:
             return None
         for pod in unready:
@@ -357,7 +363,7 @@ class WaitsForOldPod(PodsNotReady):
             if pod.key not in old_keys or (ordinal_of(pod) or 0) < item.partition:
                 return None
         diagnosis = cls(tuple(sorted(old_keys)), in_rollout=False)
-        return diagnosis if diagnosis.lasts(evidence) else None
+        return diagnosis if diagnosis.fault_persists(evidence) else None
 
     def is_finding(self, evidence: Evidence) -> bool:
         return True
@@ -388,13 +394,13 @@ class WaitsInOrder(PodsNotReady):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        if cause_of(evidence, cls.code) is None:
+        if not_created_cause(evidence, cls.code) is None:
             return None
         # The base class finds only pods that have started. The earlier pod may be Pending instead.
         return super().recognize(evidence) or cls((), in_rollout=False)
 
     def reason(self, evidence: Evidence) -> str:
-        cause = cause_of(evidence, self.code)
+        cause = not_created_cause(evidence, self.code)
         return cause.message if cause else ""
 
 
@@ -448,7 +454,7 @@ class RolloutHeld(WorkloadDiagnosis):
         pods = subject_of(evidence).pods
         if not isinstance(item, Rollable) or (item.replaces_pods and not item.partition):
             return None
-        old_pods = len(progress.outdated(item, pods, evidence.snapshot))
+        old_pods = len(progress.outdated_pod_keys(item, pods, evidence.snapshot))
         return cls(old_pods, item.partition) if old_pods else None
 
     def reason(self, evidence: Evidence) -> str:
@@ -461,7 +467,7 @@ class PodsMissing(WorkloadDiagnosis):
 
     code = "pods-missing"
     helps = "Read its events. If you use -f, include them in the file."
-    is_open = True
+    names_only_symptom = True
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
@@ -485,7 +491,7 @@ class PodsMissing(WorkloadDiagnosis):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if not any(map(is_rejected, subject_of(evidence).pods)):
-            yield from what_was_read(subject_of(evidence).item, evidence.snapshot)
+            yield from rows_on_what_was_read(subject_of(evidence).item, evidence.snapshot)
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         yield Need(NeedKind.PODS, progress.controller_of(subject_of(evidence).item))
@@ -496,7 +502,7 @@ class WantsNoPods(WorkloadDiagnosis):
 
     code = "wants-no-pods"
     helps = "Scale it up, or correct what it or its owner reports."
-    is_open = True
+    names_only_symptom = True
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
@@ -516,7 +522,7 @@ class WantsNoPods(WorkloadDiagnosis):
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         item = subject_of(evidence).item
         if isinstance(item, OtherObject) and not fault_of(item, evidence.cluster):
-            yield from what_was_read(item, evidence.snapshot)
+            yield from rows_on_what_was_read(item, evidence.snapshot)
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         item = subject_of(evidence).item
@@ -561,13 +567,13 @@ class NoPendingPod(WorkloadDiagnosis):
         """
         item = subject_of(evidence).item
         pods = subject_of(evidence).pods
-        summary = progress.summary_of(item, pods, evidence.cluster)
+        summary = progress.describe_object_state(item, pods, evidence.cluster)
         if evidence.snapshot.lacks_pods:
             return "has no Pending pod in the input", summary
         if isinstance(item, PodDisruptionBudget):
             allowed = item.status.disruptions_allowed
             evictions = format_count(allowed, "eviction") if allowed else "no eviction"
-            covered = progress.covered_pods(pods)
+            covered = progress.describe_covered_pods(pods)
             limit = format_budget_limit(item.spec)
             return f"allows {evictions} now", f"it has {limit}, and covers {covered}"
         if not isinstance(item, Node):
@@ -575,7 +581,7 @@ class NoPendingPod(WorkloadDiagnosis):
         for held_node in held_nodes(evidence.snapshot):
             if held_node.name == item.name:
                 return "cannot be drained now", f"it is cordoned, and {held_node.clause}"
-        if progress.obstacle_of(item, evidence.cluster):
+        if progress.describe_node_obstacle(item, evidence.cluster):
             return "is closed to ordinary pods", summary
         return "has no Pending pod", summary
 

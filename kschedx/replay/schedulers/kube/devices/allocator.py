@@ -30,28 +30,35 @@ from kschedx.replay.engine.causes.devices import (
     TooFewDevices,
 )
 from kschedx.replay.engine.plugin import SKIP, CycleError, Prepared
-from kschedx.replay.schedulers.kube.device_resources import is_served, serving_classes
+from kschedx.replay.schedulers.kube.device_resources import (
+    can_be_provided_by_devices,
+    device_classes_by_resource,
+)
 from kschedx.replay.schedulers.kube.devices.extended_resources import (
     ExtendedResources,
-    earlier_claim,
+    find_leftover_claim,
 )
 from kschedx.replay.schedulers.kube.devices.features import features_of
 from kschedx.replay.schedulers.kube.devices.findings import with_findings
-from kschedx.replay.schedulers.kube.devices.holdings import collect_allocated
+from kschedx.replay.schedulers.kube.devices.holdings import collect_devices_in_use
 from kschedx.replay.schedulers.kube.devices.node_resources import check_node_resources
-from kschedx.replay.schedulers.kube.devices.pod_claims import problems
+from kschedx.replay.schedulers.kube.devices.pod_claims import request_problems
 from kschedx.replay.schedulers.kube.devices.pod_devices import (
     AllocatedClaim,
     Allocation,
     EarlierResults,
     PodDevices,
-    Result,
-    placed_claim,
+    SearchResult,
+    prepare_allocated_claim,
 )
 from kschedx.replay.schedulers.kube.devices.published import Inventory
-from kschedx.replay.schedulers.kube.devices.requests import AbortedError, WantedClaim, wanted_claim
+from kschedx.replay.schedulers.kube.devices.requests import (
+    AbortedError,
+    WantedClaim,
+    prepare_wanted_claim,
+)
 from kschedx.replay.schedulers.kube.devices.search import TooLongError
-from kschedx.replay.schedulers.kube.wording import text_of
+from kschedx.replay.schedulers.kube.wording import scheduler_message
 
 STEPS_PER_SECOND: Final = 1_000_000
 """The assumed speed of the real scheduler's device search, in devices tried per second."""
@@ -111,21 +118,21 @@ class Allocator:
             allocation = claim.status.allocation
             if allocation is not None:
                 allocated_claims.append(
-                    placed_claim(
+                    prepare_allocated_claim(
                         claim, allocation, features, self.binding_seconds, snapshot.taken_at
                     )
                 )
                 continue
-            problem = next(problems(claim, classes, features), None)
+            problem = next(request_problems(claim, classes, features), None)
             if problem is not None:
                 return Prepared(rejects=(problem,))
-            unallocated_claims.append(wanted_claim(claim, classes, self.release.minor))
+            unallocated_claims.append(prepare_wanted_claim(claim, classes, self.release.minor))
 
         # A search depends on the pod itself only through its extended resources.
         pod_in_key = pod.pod if extended is not None else None
         cache = self._update_cache(cluster, (claims, classes, pod_in_key, snapshot.taken_at))
         all_claims = snapshot.all(ResourceClaim).values()
-        devices_in_use = collect_allocated(all_claims, shares=features.shares)
+        devices_in_use = collect_devices_in_use(all_claims, shares=features.consumable_capacity)
         return Prepared(
             PodDevices(
                 pod.pod,
@@ -147,15 +154,15 @@ class Allocator:
         amounts = {
             name: amount
             for name, amount in pod.spec_requests.items()
-            if amount > 0 and is_served(name)
+            if amount > 0 and can_be_provided_by_devices(name)
         }
         if not amounts:
             return None
-        class_by_resource = serving_classes(cluster)
+        class_by_resource = device_classes_by_resource(cluster)
         classes = {name: class_by_resource[name] for name in amounts if name in class_by_resource}
         if not classes:
             return None
-        leftover_claim = earlier_claim(pod.pod, cluster.snapshot.all(ResourceClaim))
+        leftover_claim = find_leftover_claim(pod.pod, cluster.snapshot.all(ResourceClaim))
         return ExtendedResources(pod.pod, amounts, classes, leftover_claim, self.release.minor)
 
     def _update_cache(self, cluster: ClusterView, cache_key: object) -> _AttemptCache:
@@ -173,7 +180,7 @@ class Allocator:
 
     def filter(self, state: PodDevices, node: NodeView) -> Sequence[Cause]:
         """Return why the pod cannot get its devices on the node; empty if it can."""
-        causes, _ = self.result(state, node)
+        causes, _ = self.search_result(state, node)
         if state.features.node_resources and not causes:
             # The chosen devices may consume the node's cpu or memory, beyond the pod's requests.
             return tuple(check_node_resources(state.pod, state, node, Accounting.of(self.release)))
@@ -188,7 +195,7 @@ class Allocator:
             for cause in causes
         ]
 
-    def result(self, state: PodDevices, node: NodeView) -> Result:
+    def search_result(self, state: PodDevices, node: NodeView) -> SearchResult:
         """Return why the node lacks devices for the pod, and the devices that the pod would get.
 
         At most one of the two is non-empty. The node is searched only if no valid result is cached.
@@ -201,7 +208,7 @@ class Allocator:
 
         # An earlier attempt's result holds while the same claims hold the node's devices.
         holders = state.holders_on(node)
-        from_earlier_attempt = state.earlier.get(node.name)
+        from_earlier_attempt = state.earlier_results.get(node.name)
         if from_earlier_attempt is not None:
             searched_node, earlier_holders, result = from_earlier_attempt
             if searched_node is node.node and earlier_holders == holders:
@@ -209,16 +216,16 @@ class Allocator:
                 return result
 
         result = self._search(state, node)
-        state.earlier[node.name] = node.node, holders, result
+        state.earlier_results[node.name] = node.node, holders, result
         state.results[node.name] = node.node, result
         return result
 
-    def _search(self, state: PodDevices, node: NodeView) -> Result:
+    def _search(self, state: PodDevices, node: NodeView) -> SearchResult:
         """Find devices for the unallocated claims, then check that the node can use the others."""
         resources = _resources_needing_devices(state, node)
         if isinstance(resources, Cause):
             return (resources,), ()
-        wanted = state.wanted
+        wanted = state.unallocated_claims
         if state.extended is not None:
             if not resources and not state.claims:
                 return (), ()  # the node has the extended resources itself, so no device is needed
@@ -229,7 +236,7 @@ class Allocator:
             causes, chosen = self._allocate(state, wanted, resources, node)
             if causes:
                 return causes, ()
-        claim_problems = (claim.problem(node) for claim in state.placed)
+        claim_problems = (claim.problem(node) for claim in state.allocated_claims)
         causes = tuple(problem for problem in claim_problems if problem is not None)
         if causes:
             return causes, ()
@@ -241,14 +248,14 @@ class Allocator:
         wanted: Sequence[WantedClaim],
         resources: tuple[str, ...],
         node: NodeView,
-    ) -> Result:
+    ) -> SearchResult:
         """Search the node for devices for the claims `wanted`.
 
         `resources` are the extended resources that one of those claims stands for. Raises
         CycleError if the real scheduler would end the whole scheduling attempt with an error.
         """
-        claim_keys = tuple(claim.key for claim in state.wanted)
-        search = state.search(wanted, node, self._max_steps)
+        claim_keys = tuple(claim.key for claim in state.unallocated_claims)
+        search = state.new_search(wanted, node, self._max_steps)
         try:
             if search.run():
                 return (), tuple(tuple(devices) for devices in search.holdings.chosen)
@@ -281,7 +288,7 @@ class Allocator:
         return math.ceil(self.filter_seconds * STEPS_PER_SECOND) if has_timeout else sys.maxsize
 
     def _cycle_error(self, cause: Cause) -> CycleError:
-        text = text_of(cause, self.release)
+        text = scheduler_message(cause, self.release)
         return CycleError(f'running "{self.plugin}" filter plugin: {text}', cause)
 
 
@@ -293,10 +300,10 @@ def _resources_needing_devices(state: PodDevices, node: NodeView) -> tuple[str, 
     """
     if state.extended is None:
         return ()
-    leftover = state.extended.earlier
+    leftover = state.extended.leftover_claim
     if leftover is not None and leftover.spec.devices.requests:
         return LeftoverClaim(f"{leftover.namespace}/{leftover.name}")
-    return state.extended.by_devices(node)
+    return state.extended.needing_devices_on(node)
 
 
 def _find_missing_input(cluster: ClusterView) -> SnapshotLacks | None:

@@ -38,17 +38,17 @@ def claims_once_bound(pod: Pod, devices: PodDevices, node: NodeView) -> Iterator
     In that state, they are allocated and reserved for the pod. The pod must fit the node.
     """
     user = ResourceClaimConsumerReference("", "pods", pod.name, pod.metadata.uid)
-    for already_allocated in devices.placed:
+    for already_allocated in devices.allocated_claims:
         yield _reserve(already_allocated.claim, user)
 
     chosen_per_claim = devices.allocation(node)
     claims = {f"{claim.namespace}/{claim.name}": claim for claim in devices.claims}
-    for wanted, chosen in zip(devices.wanted, chosen_per_claim, strict=False):
+    for wanted, chosen in zip(devices.unallocated_claims, chosen_per_claim, strict=False):
         yield _reserve(_allocate(claims[wanted.key], chosen, node), user)
 
     # An entry after those of the pod's own claims has the devices for its extended resources. The
     # scheduler creates a new claim for them.
-    for chosen in chosen_per_claim[len(devices.wanted) :]:
+    for chosen in chosen_per_claim[len(devices.unallocated_claims) :]:
         owner = OwnerReference("Pod", pod.name, pod.metadata.uid, "v1", controller=True)
         metadata = ObjectMeta(
             name=f"{pod.name}-extended-resources",

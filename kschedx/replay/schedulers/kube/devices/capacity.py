@@ -33,7 +33,7 @@ from kschedx.model.api.quantity import (
 )
 from kschedx.replay.schedulers.kube.devices.features import Features
 
-NANO: Final = 10**9
+NANO_PER_UNIT: Final = 10**9
 """The number of nano units in one whole unit."""
 _NANO_PER_MILLI: Final = 10**6
 _MIN_INT64: Final = -(2**63)
@@ -64,7 +64,7 @@ class Share(Record):
     """Whether the `requestPolicy` of the device's capacity allows this amount."""
 
 
-def shares(
+def capacity_shares(
     requests: Mapping[str, Quantity], capacities: Mapping[str, DeviceCapacity], features: Features
 ) -> dict[str, Share] | None:
     """Return how much a request consumes of each capacity of a device, such as its memory.
@@ -104,7 +104,7 @@ def _share_of_capacity(
         # Round up to the first of `validValues` that is large enough, if there is one.
         enough = (value for value in policy.valid_values if to_nano(value) >= to_nano(request))
         nano, text = _amount_and_text(next(enough, request))
-    if nano < 0 and features.counts_strictly:
+    if nano < 0 and features.rejects_invalid_capacity:
         raise NotCountableError(name, "capacity value is negative")
     return Share(nano, text, allowed=policy is None or _policy_allows(policy, nano, features))
 
@@ -127,7 +127,7 @@ def _round_into_range(
         return _amount_and_text(minimum)
     if valid.step is None:
         return _amount_and_text(request)
-    if features.thousandths and _is_countable_in_thousandths(valid):
+    if features.fractional_capacity and _is_countable_in_thousandths(valid):
         return _round_in_thousandths(name, request, minimum, valid.step)
     return _round_in_whole_units(name, request, minimum, valid.step, features)
 
@@ -164,7 +164,7 @@ def _round_in_whole_units(
 
     Releases that do not check for an overflow let the amount wrap around, as an int64 does.
     """
-    if features.counts_strictly and to_nano(request) > MAX_INT64 * NANO:
+    if features.rejects_invalid_capacity and to_nano(request) > MAX_INT64 * NANO_PER_UNIT:
         raise NotCountableError(
             name, f"{_OVERFLOW_TEXT}: request {canonical_quantity(request)} exceeds MaxInt64"
         )
@@ -173,7 +173,7 @@ def _round_in_whole_units(
         wrap_int64(to_whole_units(minimum)),
         wrap_int64(to_whole_units(step)),
     )
-    if features.counts_strictly and value > MAX_INT64:
+    if features.rejects_invalid_capacity and value > MAX_INT64:
         raise NotCountableError(
             name,
             f"{_OVERFLOW_TEXT}: rounding request {canonical_quantity(request)} "
@@ -181,8 +181,8 @@ def _round_in_whole_units(
         )
     value = wrap_int64(value)
     # Older releases always use binary suffixes, such as Gi. Newer ones follow the step's suffix.
-    binary = not features.counts_strictly or str(step).endswith("i")
-    return value * NANO, _format_whole_units(value, binary=binary)
+    binary = not features.rejects_invalid_capacity or str(step).endswith("i")
+    return value * NANO_PER_UNIT, _format_whole_units(value, binary=binary)
 
 
 def _round_up_to_step(request: int, minimum: int, step: int) -> int:
@@ -227,8 +227,8 @@ def _policy_allows(policy: CapacityRequestPolicy, consumed: int, features: Featu
         return False
     if valid_range.step is None:
         return True
-    in_thousandths = features.thousandths and _is_countable_in_thousandths(valid_range)
-    unit = _NANO_PER_MILLI if in_thousandths else NANO
+    in_thousandths = features.fractional_capacity and _is_countable_in_thousandths(valid_range)
+    unit = _NANO_PER_MILLI if in_thousandths else NANO_PER_UNIT
     # The amount must be a whole number of steps above the minimum, after rounding each to `unit`.
     amount = _divide_rounding_up(consumed, unit)
     minimum = _divide_rounding_up(to_nano(valid_range.min or 0), unit)

@@ -15,11 +15,11 @@ from dataclasses import dataclass, field
 from kschedx.model.cel.selector import Attribute, Scalar
 from kschedx.replay.schedulers.kube.devices.published import PublishedDevice
 
-Request = tuple[str, str]
+RequestNames = tuple[str, str]
 """A device request as (request name, subrequest name or "")."""
 
 
-def _applies_to(constrained_requests: Collection[str], request: Request) -> bool:
+def _applies_to(constrained_requests: Collection[str], request: RequestNames) -> bool:
     """Return whether a constraint that lists these request names applies to `request`."""
     name, subrequest = request
     return (
@@ -29,7 +29,7 @@ def _applies_to(constrained_requests: Collection[str], request: Request) -> bool
     )
 
 
-def elements(value: Attribute) -> frozenset[tuple[type, Scalar]]:
+def typed_elements(value: Attribute) -> frozenset[tuple[type, Scalar]]:
     """Return an attribute's value as a set: the elements of a list, or else the value itself.
 
     Each element is paired with its type, because True would otherwise equal 1. The set is empty
@@ -63,7 +63,7 @@ class Constraint:
     """
     _device_count: int = 0
 
-    def add(self, request: Request, device: PublishedDevice) -> bool:
+    def add(self, request: RequestNames, device: PublishedDevice) -> bool:
         """Add a device for a request and return True, unless that violates the constraint.
 
         A device that lacks the attribute always violates a constraint that applies to the request.
@@ -84,13 +84,13 @@ class Constraint:
 
     def _conflicts(self, value: Attribute) -> bool:
         """Return whether a new device's attribute value conflicts with those of earlier devices."""
-        new_elements = elements(value)
-        earlier_elements = map(elements, self.chosen_values())
+        new_elements = typed_elements(value)
+        earlier_elements = map(typed_elements, self.chosen_values())
         if self.distinct:
             return not new_elements or not all(map(new_elements.isdisjoint, earlier_elements))
         return not new_elements.intersection(*earlier_elements)
 
-    def remove(self, request: Request) -> None:
+    def remove(self, request: RequestNames) -> None:
         """Remove the device that was last added for the request."""
         if _applies_to(self.requests, request):
             self._device_count -= 1

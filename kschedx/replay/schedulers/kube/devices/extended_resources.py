@@ -27,10 +27,10 @@ from kschedx.model.api.pod import Container, Pod
 from kschedx.model.api.quantity import to_whole_units
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.replay.engine.causes.devices import ResourceNotOffered
-from kschedx.replay.schedulers.kube.devices.requests import WantedClaim, wanted_claim
+from kschedx.replay.schedulers.kube.devices.requests import WantedClaim, prepare_wanted_claim
 
 
-def earlier_claim(pod: Pod, claims: Mapping[str, ResourceClaim]) -> ResourceClaim | None:
+def find_leftover_claim(pod: Pod, claims: Mapping[str, ResourceClaim]) -> ResourceClaim | None:
     """Return the ResourceClaim for the pod's extended resources, if it already exists.
 
     An earlier scheduling attempt may have created it.
@@ -54,14 +54,14 @@ class ExtendedResources(Record, eq=False):
     """The pod's total request for each extended resource, by resource name."""
     classes: Mapping[str, DeviceClass]
     """The DeviceClass that provides each resource, by resource name. Some may have none."""
-    earlier: ResourceClaim | None
+    leftover_claim: ResourceClaim | None
     """The claim that an earlier scheduling attempt created for these resources, if any."""
     minor: int
     """The scheduler's Kubernetes minor version."""
     _claims: dict[tuple[str, ...], WantedClaim] = field(default_factory=dict)
     """A cache of the results of `claim`."""
 
-    def by_devices(self, node: NodeView) -> tuple[str, ...] | ResourceNotOffered:
+    def needing_devices_on(self, node: NodeView) -> tuple[str, ...] | ResourceNotOffered:
         """Return the sorted names of the resources that DRA devices must provide on this node.
 
         A resource may be offered neither by the node nor by a DeviceClass. In that case, a
@@ -92,7 +92,7 @@ class ExtendedResources(Record, eq=False):
             spec=ResourceClaimSpec(devices=DeviceClaim(requests=requests)),
         )
         class_by_name = {device_class.name: device_class for device_class in self.classes.values()}
-        wanted = wanted_claim(claim, class_by_name, self.minor, resource_by_request)
+        wanted = prepare_wanted_claim(claim, class_by_name, self.minor, resource_by_request)
         self._claims[resources] = wanted
         return wanted
 

@@ -19,7 +19,7 @@ class Features(Record):
 
     admin_access: bool
     """Whether requests can set `adminAccess`. Upstream: DRAAdminAccess."""
-    alternatives: bool
+    prioritized_list: bool
     """Whether requests can use firstAvailable. Upstream: DRAPrioritizedList."""
     partitions: bool
     """Whether devices can consume shared counters, as the partitions of one GPU do.
@@ -32,7 +32,7 @@ class Features(Record):
     """Whether DeviceTaintRules add taints to devices. Upstream: DRADeviceTaintRules."""
     binding_conditions: bool
     """Whether devices can have `bindingConditions`, which must be true before the pod is bound."""
-    shares: bool
+    consumable_capacity: bool
     """Whether several claims can share a device, each requesting part of its capacity.
 
     Upstream: DRAConsumableCapacity.
@@ -47,9 +47,9 @@ class Features(Record):
 
     None if the device search does not look at that field.
     """
-    lists: bool
+    list_attributes: bool
     """Whether an attribute can be a list. Upstream: DRAListTypeAttributes."""
-    thousandths: bool
+    fractional_capacity: bool
     """Whether capacity is counted in thousandths. Upstream: DRAFractionalCapacityRange."""
     node_resources: bool
     """Whether devices can consume node resources. Upstream: DRANodeAllocatableResources."""
@@ -65,23 +65,23 @@ class Features(Record):
     A device uses the counters only once, so further claims on it then need none. If false, the
     first claim must also consume some of the device's capacity for this to apply.
     """
-    counts_strictly: bool
+    rejects_invalid_capacity: bool
     """Whether a capacity that is negative or overflows 64 bits aborts the attempt."""
-    distinct: bool
+    distinct_attribute: bool
     """Whether the allocator supports `distinctAttribute` constraints."""
-    combinations: bool
+    tries_each_set_once: bool
     """Whether the device search tries each set of devices only once, not in every order.
 
     If false (before 1.36), the subrequests of one `firstAvailable` list can also get each other's
     cached selector results.
     """
-    only_complete: bool
+    skips_unusable_pools: bool
     """Whether the allocator skips pools that are incomplete or invalid."""
     separate_counters: bool
     """Whether a ResourceSlice holds either devices or shared counters, but never both."""
     counters_apply_to_all_nodes: bool
     """Whether a ResourceSlice with shared counters also applies to nodes it does not select."""
-    ignores_groups: bool
+    ignores_compatibility_groups: bool
     """Whether the allocator ignores ResourceSlices that use compatibility groups.
 
     The pool of an ignored slice then counts as incomplete.
@@ -106,7 +106,7 @@ class Features(Record):
     """
     limit_by_request: bool
     """Whether the error for a claim with too many devices says which request exceeds the limit."""
-    whole_capacity: bool
+    all_uses_total_capacity: bool
     """Whether `allocationMode: All` looks at a device's total capacity, not at what is left.
 
     If true, a request can select a device that is already too full, and then fails.
@@ -127,27 +127,27 @@ def features_of(release: Release) -> Features:
     )
     return Features(
         admin_access=enabled("DRAAdminAccess"),
-        alternatives=enabled("DRAPrioritizedList"),
+        prioritized_list=enabled("DRAPrioritizedList"),
         partitions=enabled("DRAPartitionableDevices"),
         taints=enabled("DRADeviceTaints"),
         taint_rules=enabled("DRADeviceTaintRules"),
         binding_conditions=enabled("DRADeviceBindingConditions")
         and enabled("DRAResourceClaimDeviceStatus"),
-        shares=enabled("DRAConsumableCapacity"),
+        consumable_capacity=enabled("DRAConsumableCapacity"),
         optional_operations=minor >= 37,
         allocates_optional_operations=allocates_optional_operations,
-        lists=minor >= 38,
-        thousandths=enabled("DRAFractionalCapacityRange"),
+        list_attributes=minor >= 38,
+        fractional_capacity=enabled("DRAFractionalCapacityRange"),
         node_resources=minor >= 37 and enabled("DRANodeAllocatableResources"),
         returns_counters=minor >= 36,
         shares_keep_counters=minor >= 37,
-        counts_strictly=minor >= 37,
-        distinct=minor >= 36,
-        combinations=minor >= 36,
-        only_complete=minor >= 35,
+        rejects_invalid_capacity=minor >= 37,
+        distinct_attribute=minor >= 36,
+        tries_each_set_once=minor >= 36,
+        skips_unusable_pools=minor >= 35,
         separate_counters=minor >= 35,
         counters_apply_to_all_nodes=minor in (35, 36),
-        ignores_groups=minor >= 37,
+        ignores_compatibility_groups=minor >= 37,
         admin_access_not_exclusive=minor >= 38 or has_backports,
         admin_access_is_free=minor >= 38,
         shares_block_whole=minor >= 38,
@@ -155,5 +155,5 @@ def features_of(release: Release) -> Features:
         pools_fail_node_only=minor >= 38,
         distinct_compares_all=minor >= 37,
         limit_by_request=minor >= 37 or has_backports,
-        whole_capacity=minor >= 37,
+        all_uses_total_capacity=minor >= 37,
     )

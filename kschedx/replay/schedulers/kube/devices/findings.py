@@ -34,10 +34,13 @@ from kschedx.replay.engine.causes.device_findings import (
     UnusablePool,
 )
 from kschedx.replay.engine.causes.devices import TooFewDevices
-from kschedx.replay.schedulers.kube.devices.capacity import NANO
+from kschedx.replay.schedulers.kube.devices.capacity import NANO_PER_UNIT
 from kschedx.replay.schedulers.kube.devices.holdings import shares_of
-from kschedx.replay.schedulers.kube.devices.pod_devices import PodDevices, users
-from kschedx.replay.schedulers.kube.devices.published import OPTIONAL_OPERATIONS, PublishedDevice
+from kschedx.replay.schedulers.kube.devices.pod_devices import PodDevices, reserved_pod_names
+from kschedx.replay.schedulers.kube.devices.published import (
+    OPTIONAL_OPERATIONS_FEATURE,
+    PublishedDevice,
+)
 from kschedx.replay.schedulers.kube.devices.requests import (
     AbortedError,
     WantedClaim,
@@ -47,19 +50,19 @@ from kschedx.replay.schedulers.kube.devices.requests import (
 from kschedx.replay.schedulers.kube.devices.search import DeviceSearch, TooLongError
 
 C = TypeVar("C", bound=TooFewDevices)
-PARTITIONS: Final = "DRAPartitionableDevices"
+PARTITIONS_GATE: Final = "DRAPartitionableDevices"
 _MAX_SEARCH_STEPS: Final = 10_000
 """Maximum number of search steps spent on finding which request makes an allocation fail."""
 
 
 def with_findings(cause: C, state: PodDevices, node: NodeView) -> C:
     """Return the cause of a failed device allocation, with details for each request added."""
-    wanted = state.wanted
+    wanted = state.unallocated_claims
     if state.extended is not None and cause.resources:
         wanted = (*wanted, state.extended.claim(cause.resources))
 
     # This search is prepared but not run, so each request is checked as if it were the only one.
-    search = state.search(wanted, node, _MAX_SEARCH_STEPS)
+    search = state.new_search(wanted, node, _MAX_SEARCH_STEPS)
     search.prepare()
     finder = _ObstacleFinder(search)
     requests: list[RequestFindings] = []
@@ -68,11 +71,13 @@ def with_findings(cause: C, state: PodDevices, node: NodeView) -> C:
             requests += [finder.findings_for(claim_index, request) for request in alternatives]
 
     unusable = [
-        UnusablePool(*pool.id, pool.slices, pool.expected, pool.problem)
+        UnusablePool(*pool.id, pool.slice_count, pool.expected_slice_count, pool.problem)
         for pool in search.pools
         if not pool.usable or not pool.devices
     ]
-    ignored = [UnusablePool(*pool, gate=PARTITIONS) for pool in state.inventory.ignored_pools(node)]
+    ignored = [
+        UnusablePool(*pool, gate=PARTITIONS_GATE) for pool in state.inventory.ignored_pools(node)
+    ]
     cause = replace(cause, requests=tuple(requests), pools=(*unusable, *ignored))
     if cause.missing:
         return cause
@@ -95,7 +100,7 @@ class _ObstacleFinder:
         """Group the node's devices by their pool and by why the request cannot use them."""
         groups: dict[tuple[str, str, DeviceObstacle | None], list[str]] = {}
         for device in self.search.candidates:
-            if self.search.reaches(device):
+            if self.search.node_can_access(device):
                 key = (*device.pool, self._first_obstacle(claim_index, request, device))
                 groups.setdefault(key, []).append(device.spec.name)
         return RequestFindings(
@@ -115,14 +120,14 @@ class _ObstacleFinder:
     ) -> DeviceObstacle | None:
         features = self.holdings.features
         if device.counters and not features.partitions:
-            return FeatureOff(PARTITIONS)
+            return FeatureOff(PARTITIONS_GATE)
         if device.spec.binding_conditions and not features.binding_conditions:
             return FeatureOff("DRADeviceBindingConditions")
         try:
             if not request.matches(device):
                 return _selector_obstacle(request, device)
             capacity_obstacle = (
-                self._capacity_obstacle(request, device) if features.shares else None
+                self._capacity_obstacle(request, device) if features.consumable_capacity else None
             )
         except AbortedError:
             # These checks can fail for a device in use. The scheduler skips such a device before
@@ -142,14 +147,14 @@ class _ObstacleFinder:
         self, claim_index: int, request: WantedRequest, device: PublishedDevice
     ) -> DeviceObstacle | None:
         """Say who holds the device: another request of this pod, or a claim in the cluster."""
-        if not self.holdings.busy(claim_index, request, device):
+        if not self.holdings.is_busy(claim_index, request, device):
             return None
         for claim, devices in zip(self.search.claims, self.holdings.chosen, strict=True):
             for chosen in devices:
                 if chosen.device is device:
                     return TakenByThisPod(claim.key, chosen.request.full_name)
         holder = self.holdings.allocated.holders(device.id)[0]
-        return InUse(f"{holder.namespace}/{holder.name}", users(holder))
+        return InUse(f"{holder.namespace}/{holder.name}", reserved_pod_names(holder))
 
     def _feature_obstacle(self, device: PublishedDevice) -> DeviceObstacle | None:
         """Report a device with `skipNodeOperations` that the scheduler or node does not support."""
@@ -157,7 +162,7 @@ class _ObstacleFinder:
             return None
         # If the scheduler has the feature, it is the node that lacks it.
         on_node = bool(self.holdings.features.allocates_optional_operations)
-        return FeatureOff(OPTIONAL_OPERATIONS, on_node)
+        return FeatureOff(OPTIONAL_OPERATIONS_FEATURE, on_node)
 
     def _capacity_obstacle(
         self, request: WantedRequest, device: PublishedDevice
@@ -192,7 +197,7 @@ class _ObstacleFinder:
         pool = next(pool for pool in self.search.pools if pool.id == device.pool)
         for counter, needed in device.counters:
             if needed > available[counter]:
-                pool_devices = (*pool.devices, *pool.elsewhere)
+                pool_devices = (*pool.devices, *pool.other_nodes_devices)
                 sharing = [other for other in pool_devices if counter in dict(other.counters)]
                 total = pool.counters[counter]
                 return CounterShort(
@@ -247,7 +252,7 @@ def _deepest_dead_end(
             deepest = _ObstacleFinder(search).findings_for(claim_index, request)
             most_devices = device_count
 
-    search = state.search(wanted, node, _MAX_SEARCH_STEPS, on_dead_end)
+    search = state.new_search(wanted, node, _MAX_SEARCH_STEPS, on_dead_end)
     with suppress(AbortedError, TooLongError):
         search.run()
     return deepest
@@ -258,8 +263,8 @@ def _selector_obstacle(request: WantedRequest, device: PublishedDevice) -> NotSe
     for class_name, index, selector in request.selectors():
         expression = selector.cel.expression if selector.cel is not None else ""
         compiled = compile_selector(expression, request.minor)
-        if not compiled.matches(device.selectable):
-            decision = compiled.decided_by(device.selectable)
+        if not compiled.matches(device.cel_device):
+            decision = compiled.decided_by(device.cel_device)
             readings = tuple((reading.source, reading.value) for reading in decision.readings)
             return NotSelected(class_name, index, expression, decision.part, readings)
     raise AssertionError(f"{device} matches {request.full_name}")
@@ -283,7 +288,11 @@ def _format_amount(value: int, like: Quantity = "1Gi") -> str:
     `value` is an integer in units of 10^-9. A whole amount uses binary suffixes if the quantity
     `like` has one, and decimal suffixes otherwise.
     """
-    if value % NANO:
+    if value % NANO_PER_UNIT:
         return canonical_quantity(f"{value}n")
     binary = str(like).endswith("i")
-    return format_exact(STORAGE, value // NANO) if binary else canonical_quantity(value // NANO)
+    return (
+        format_exact(STORAGE, value // NANO_PER_UNIT)
+        if binary
+        else canonical_quantity(value // NANO_PER_UNIT)
+    )

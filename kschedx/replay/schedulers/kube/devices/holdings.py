@@ -24,8 +24,8 @@ from kschedx.replay.schedulers.kube.devices.capacity import NotCountableError, S
 from kschedx.replay.schedulers.kube.devices.constraints import Constraint
 from kschedx.replay.schedulers.kube.devices.features import Features
 from kschedx.replay.schedulers.kube.devices.published import (
-    OPTIONAL_OPERATIONS,
-    Counter,
+    OPTIONAL_OPERATIONS_FEATURE,
+    CounterId,
     DeviceId,
     DevicePool,
     PoolId,
@@ -38,7 +38,7 @@ from kschedx.replay.schedulers.kube.devices.requests import (
 )
 
 
-class Allocated(Record, eq=False):
+class DevicesInUse(Record, eq=False):
     """The devices that are allocated to claims in the cluster.
 
     Allocations with admin access are left out.
@@ -60,7 +60,7 @@ class Allocated(Record, eq=False):
         return self.shares.get(device, ()) if whole is None else (whole,)
 
 
-def collect_allocated(claims: Iterable[ResourceClaim], *, shares: bool) -> Allocated:
+def collect_devices_in_use(claims: Iterable[ResourceClaim], *, shares: bool) -> DevicesInUse:
     """Collect the devices allocated to these claims.
 
     `shares` says whether the scheduler supports shared devices (DRAConsumableCapacity). If it does
@@ -85,7 +85,7 @@ def collect_allocated(claims: Iterable[ResourceClaim], *, shares: bool) -> Alloc
                 total = consumed.setdefault(device, defaultdict(int))
                 for name, quantity in result.consumed_capacity.items():
                     total[name] += to_nano(quantity)
-    return Allocated(whole, holders, consumed)
+    return DevicesInUse(whole, holders, consumed)
 
 
 class ChosenDevice(Record):
@@ -95,18 +95,18 @@ class ChosenDevice(Record):
     device: PublishedDevice
     consumed: Mapping[str, Share] = field(default_factory=dict)
     """The amount of each capacity that the request consumes, if the device is shared."""
-    reserved: bool = False
+    consumes_counters: bool = False
     """Whether choosing the device consumed shared counters of its pool."""
     is_share: bool = False
     """Whether the request holds a share of the device."""
 
 
-class Supply(Record, eq=False):
+class DeviceSupply(Record, eq=False):
     """The device pools that one node can access, and the cluster's existing allocations."""
 
     node: NodeView
     pools: Sequence[DevicePool]
-    allocated: Allocated
+    allocated: DevicesInUse
     features: Features
 
 
@@ -117,7 +117,7 @@ class Holdings:
     search.
     """
 
-    def __init__(self, claim_count: int, supply: Supply) -> None:
+    def __init__(self, claim_count: int, supply: DeviceSupply) -> None:
         features = supply.features
         self.allocated = supply.allocated
         self.features = features
@@ -141,10 +141,10 @@ class Holdings:
         """
         self._shares: dict[DeviceId, list[Mapping[str, Share]]] = defaultdict(list)
         """The shares of each shared device that were chosen so far, each by capacity name."""
-        self._counters: dict[PoolId, dict[Counter, int]] = {}
+        self._counters: dict[PoolId, dict[CounterId, int]] = {}
         """What is left of each pool's shared counters. `counters_left` fills it on first use."""
 
-    def busy(self, claim_index: int, request: WantedRequest, device: PublishedDevice) -> bool:
+    def is_busy(self, claim_index: int, request: WantedRequest, device: PublishedDevice) -> bool:
         """Return whether another claim or an earlier request already holds the device."""
         holders = self._taken.get(device.id, ())
         if not request.admin_access and (holders or self.is_allocated(device)):
@@ -171,10 +171,11 @@ class Holdings:
         if scheduler_supports is None or not device.slice.spec.skip_node_operations:
             return True
         return (
-            scheduler_supports and OPTIONAL_OPERATIONS in self._node.node.status.declared_features
+            scheduler_supports
+            and OPTIONAL_OPERATIONS_FEATURE in self._node.node.status.declared_features
         )
 
-    def fits(self, request: WantedRequest, device: PublishedDevice) -> bool:
+    def has_capacity_for(self, request: WantedRequest, device: PublishedDevice) -> bool:
         """Return whether the device has enough capacity left for the request.
 
         Raises AbortedError if an amount cannot be computed.
@@ -187,7 +188,7 @@ class Holdings:
 
     def capacity_left(self, request: WantedRequest, device: PublishedDevice, name: str) -> int:
         """Return how much of one capacity of a device the request can get, in units of 10^-9."""
-        if request.is_free(self.features):
+        if request.consumes_nothing(self.features):
             return device.capacities[name]
         spellings = device.spellings(name) if self.features.capacity_by_domain else (name,)
         used_in_cluster = sum(
@@ -196,7 +197,7 @@ class Holdings:
         used_in_search = sum(shares[name].nano for shares in self._shares.get(device.id, ()))
         return device.capacities[name] - used_in_cluster - used_in_search
 
-    def counters_left(self, pool: PoolId) -> dict[Counter, int]:
+    def counters_left(self, pool: PoolId) -> dict[CounterId, int]:
         """Return how much is left of each shared counter of a device pool.
 
         Amounts are integers in units of 10^-9, and can be negative. The result is not a copy: it
@@ -207,7 +208,7 @@ class Holdings:
             device_pool = self._pools[pool]
             remaining = dict(device_pool.counters)
             self._counters[pool] = remaining
-            for device in (*device_pool.devices, *device_pool.elsewhere):
+            for device in (*device_pool.devices, *device_pool.other_nodes_devices):
                 if self.allocated.holders(device.id):
                     for counter, amount in device.counters:
                         remaining[counter] -= amount
@@ -218,7 +219,7 @@ class Holdings:
 
         A device that several claims share consumes the counters only once, for the first claim.
         """
-        if not device.counters or request.is_free(self.features):
+        if not device.counters or request.consumes_nothing(self.features):
             return False
         is_in_use = device.id in self.allocated.consumed or bool(self._shares.get(device.id))
         if self.features.shares_keep_counters:
@@ -228,7 +229,7 @@ class Holdings:
     def take(self, claim_index: int, request: WantedRequest, device: PublishedDevice) -> bool:
         """Try to allocate the device to the request, and return whether that worked.
 
-        The caller must have checked that the device is not `busy`. Raises AbortedError if the
+        The caller must have checked that the device is not `is_busy`. Raises AbortedError if the
         request has `allocationMode: All` and a constraint excludes this device.
         """
         features = self.features
@@ -249,13 +250,17 @@ class Holdings:
                 self._release_counters(device)
             return False
 
-        if device.shared and not request.is_free(features):
+        if device.shared and not request.consumes_nothing(features):
             consumed = shares_of(request, device, features) or {}
             chosen = ChosenDevice(request, device, consumed, uses_counters, is_share=True)
         else:
-            chosen = ChosenDevice(request, device, reserved=uses_counters)
+            chosen = ChosenDevice(request, device, consumes_counters=uses_counters)
         # For other requests, the search has already checked that enough capacity is left.
-        if request.takes_all and features.shares and not self.fits(request, device):
+        if (
+            request.takes_all
+            and features.consumable_capacity
+            and not self.has_capacity_for(request, device)
+        ):
             self._undo_constraints_and_counters(claim_index, chosen)
             return False
         self._hold(claim_index, chosen)
@@ -271,7 +276,7 @@ class Holdings:
             holders[device.id].append(claim_index)
         self.chosen[claim_index].append(chosen)
 
-    def drop(self, claim_index: int) -> None:
+    def release_last(self, claim_index: int) -> None:
         """Undo the last successful `take` for a claim, when the search backtracks."""
         last = self.chosen[claim_index].pop()
         device = last.device
@@ -286,7 +291,7 @@ class Holdings:
         """Remove a device from the claim's constraints, and give back its shared counters."""
         for constraint in self.constraints[claim_index]:
             constraint.remove(chosen.request.names)
-        if chosen.reserved:
+        if chosen.consumes_counters:
             self._release_counters(chosen.device)
 
     def _add_to_constraints(

@@ -19,10 +19,10 @@ from kschedx.model.api.pod import Container, Pod, ResourceList, ResourceRequirem
 from kschedx.model.api.quantity import CPU, EPHEMERAL_STORAGE, HUGEPAGES, MEMORY, to_nano
 from kschedx.model.cluster.accounting import (
     Accounting,
-    in_units,
     pod_limits,
     pod_requests,
     supported_at_pod_level,
+    to_scheduler_units,
     to_thousandths,
 )
 from kschedx.model.cluster.node_view import NodeView
@@ -30,11 +30,11 @@ from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.devices import MappedClaimInUse, PodLevelTooSmall
 from kschedx.replay.engine.causes.room import InsufficientResource
 from kschedx.replay.schedulers.kube.devices.binding import claims_once_bound
-from kschedx.replay.schedulers.kube.devices.capacity import NANO
+from kschedx.replay.schedulers.kube.devices.capacity import NANO_PER_UNIT
 from kschedx.replay.schedulers.kube.devices.pod_claims import claim_name
 from kschedx.replay.schedulers.kube.devices.pod_devices import PodDevices
 
-_NANO_PER_MILLI: Final = NANO // 1000
+_NANO_PER_MILLI: Final = NANO_PER_UNIT // 1000
 Amounts = Counter[str]
 """Amounts by resource name, in thousandths of a unit."""
 
@@ -48,7 +48,7 @@ def check_node_resources(
     """
     usage = _DeviceUsage(pod, devices, node)
     # A claim whose device stands for resources of the node cannot be shared between pods.
-    for allocated in devices.placed:
+    for allocated in devices.allocated_claims:
         users = allocated.claim.status.reserved_for
         is_for_pod = any(user.uid == pod.metadata.uid for user in users)
         if allocated.key in usage.mapped_claims and users and not is_for_pod:
@@ -75,7 +75,7 @@ def check_node_resources(
         }
     requests.update(to_thousandths(pod.spec.overhead))  # a Counter adds the amounts
 
-    for name, amount in in_units(requests).items():
+    for name, amount in to_scheduler_units(requests).items():
         if name in (CPU, MEMORY, EPHEMERAL_STORAGE) or name.startswith(HUGEPAGES):
             total = node.allocatable.get(name, 0)
             used = node.requested.get(name, 0)
@@ -122,7 +122,7 @@ class _DeviceUsage:
                     # The amount follows how much of a capacity the claim consumes.
                     factor = to_nano(mapping.capacity_multiplier or 1)
                     consumed = to_nano(result.consumed_capacity.get(mapping.capacity_key, 0))
-                    amount = consumed * factor // NANO
+                    amount = consumed * factor // NANO_PER_UNIT
                 self.per_pod[name] += -(-amount // _NANO_PER_MILLI)  # rounded up
             if overhead is not None:
                 self.per_pod[name] += to_nano(overhead.per_pod or 0) // _NANO_PER_MILLI

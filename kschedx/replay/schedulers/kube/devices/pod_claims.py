@@ -80,7 +80,7 @@ def claim_name(pod: Pod, entry: PodResourceClaim) -> str | None:
     raise UnusableError(DeviceClaimPending(pod.key, entry.name, entry.resource_claim_template_name))
 
 
-def problems(
+def request_problems(
     claim: ResourceClaim, classes: Mapping[str, DeviceClass], features: Features
 ) -> Iterator[Cause]:
     """Yield all problems in the device requests of an unallocated ResourceClaim.
@@ -91,7 +91,7 @@ def problems(
     for request in claim.spec.devices.requests:
         if request.exactly is not None:
             class_by_request = {request.name: request.exactly.device_class_name}
-        elif request.first_available and not features.alternatives:
+        elif request.first_available and not features.prioritized_list:
             yield RequestNotSupported(key, request.name, "DRAPrioritizedList")
             return
         else:

@@ -26,7 +26,7 @@ from kschedx.model.api.selectors import (
     NodeSelectorTerm,
     NodeTerm,
     matches_any_term,
-    node_terms,
+    parse_node_terms,
     show_node_term,
 )
 from kschedx.model.cluster.node_view import NodeView
@@ -40,8 +40,8 @@ from kschedx.replay.engine.causes.devices import (
 from kschedx.replay.engine.traces import NodeTrace
 from kschedx.replay.schedulers.kube.devices.extended_resources import ExtendedResources
 from kschedx.replay.schedulers.kube.devices.features import Features
-from kschedx.replay.schedulers.kube.devices.holdings import Allocated, ChosenDevice, Supply
-from kschedx.replay.schedulers.kube.devices.published import OPTIONAL_OPERATIONS, Inventory
+from kschedx.replay.schedulers.kube.devices.holdings import ChosenDevice, DevicesInUse, DeviceSupply
+from kschedx.replay.schedulers.kube.devices.published import OPTIONAL_OPERATIONS_FEATURE, Inventory
 from kschedx.replay.schedulers.kube.devices.requests import WantedClaim
 from kschedx.replay.schedulers.kube.devices.search import DeviceSearch, OnDeadEnd
 
@@ -68,14 +68,14 @@ class AllocatedClaim(Record, eq=False):
             allowed_nodes = tuple(
                 text for term in self.terms for text in _describe_nodes(term.term)
             )
-            return DevicesElsewhere(key, allowed_nodes, users(self.claim))
+            return DevicesElsewhere(key, allowed_nodes, reserved_pod_names(self.claim))
         declared = node.node.status.declared_features
-        if self.needs_optional_operations and OPTIONAL_OPERATIONS not in declared:
+        if self.needs_optional_operations and OPTIONAL_OPERATIONS_FEATURE not in declared:
             return OptionalOperationsMissing(key)
         return self.not_ready
 
 
-def placed_claim(
+def prepare_allocated_claim(
     claim: ResourceClaim,
     allocation: AllocationResult,
     features: Features,
@@ -99,13 +99,13 @@ def placed_claim(
     skips_node_operations = any(device.skip_node_operations for device in devices)
     return AllocatedClaim(
         claim,
-        None if selector is None else node_terms(selector),
+        None if selector is None else parse_node_terms(selector),
         not_ready if blocks_pod else None,
         features.optional_operations and skips_node_operations,
     )
 
 
-def users(claim: ResourceClaim) -> tuple[str, ...]:
+def reserved_pod_names(claim: ResourceClaim) -> tuple[str, ...]:
     """Return the names of the pods that the claim is reserved for."""
     return tuple(user.name for user in claim.status.reserved_for)
 
@@ -163,9 +163,9 @@ def _true_conditions(claim: ResourceClaim, device: DeviceRequestAllocationResult
 
 Allocation = tuple[tuple[ChosenDevice, ...], ...]
 """The devices chosen for each unallocated claim, in the order of the pod's claims."""
-Result = tuple[tuple[Cause, ...], Allocation]
+SearchResult = tuple[tuple[Cause, ...], Allocation]
 """The result of a device search on one node: (reasons for a rejection, chosen devices)."""
-EarlierResults = dict[str, tuple[Node, tuple[object, ...], Result]]
+EarlierResults = dict[str, tuple[Node, tuple[object, ...], SearchResult]]
 """Cached results of device searches, by node name.
 
 Each entry also holds the node and the device allocations for which the result is valid.
@@ -178,20 +178,20 @@ class PodDevices(Record, eq=False, dict=True):
     pod: Pod
     claims: tuple[ResourceClaim, ...]
     """All ResourceClaims of the pod, in the order of its spec."""
-    wanted: tuple[WantedClaim, ...]
+    unallocated_claims: tuple[WantedClaim, ...]
     """The pod's claims that are not allocated yet."""
-    placed: tuple[AllocatedClaim, ...]
+    allocated_claims: tuple[AllocatedClaim, ...]
     """The pod's claims that are already allocated."""
     extended: ExtendedResources | None
     """The pod's extended resources; None if no DeviceClass provides any of them."""
     features: Features
     inventory: Inventory
     """The devices that the cluster's ResourceSlices publish."""
-    allocated: Allocated
+    devices_in_use: DevicesInUse
     """The devices that claims in the cluster already hold."""
-    earlier: EarlierResults
+    earlier_results: EarlierResults
     """Cached results from earlier scheduling attempts for the same pod."""
-    results: dict[str, tuple[Node, Result]] = field(default_factory=dict)
+    results: dict[str, tuple[Node, SearchResult]] = field(default_factory=dict)
     """The search results of this scheduling attempt, by node name.
 
     Preemption dry runs reuse them, because evicting a pod frees no devices there.
@@ -201,12 +201,12 @@ class PodDevices(Record, eq=False, dict=True):
     def classes(self) -> tuple[str, ...]:
         """Names of the DeviceClasses that the unallocated claims request, without duplicates."""
         names: list[str] = []
-        for claim in self.wanted:
+        for claim in self.unallocated_claims:
             for alternatives in claim.requests:
                 names += [request.spec.device_class_name for request in alternatives]
         return tuple(dict.fromkeys(names))
 
-    def search(
+    def new_search(
         self,
         wanted: Sequence[WantedClaim],
         node: NodeView,
@@ -215,7 +215,7 @@ class PodDevices(Record, eq=False, dict=True):
     ) -> DeviceSearch:
         """Set up a search for devices for the claims `wanted` on the node, without running it."""
         pools = self.inventory.pools(node)
-        supply = Supply(node, pools, self.allocated, self.features)
+        supply = DeviceSupply(node, pools, self.devices_in_use, self.features)
         return DeviceSearch(wanted, supply, max_steps, on_dead_end)
 
     def holders_on(self, node: NodeView) -> tuple[object, ...]:
@@ -224,12 +224,12 @@ class PodDevices(Record, eq=False, dict=True):
         The result serves as a cache key: it changes when one of these devices is allocated or
         freed.
         """
-        whole = self.allocated.whole
-        shares = self.allocated.shares
+        whole = self.devices_in_use.whole
+        shares = self.devices_in_use.shares
         return tuple(
             (whole.get(device.id), shares.get(device.id))
             for pool in self.inventory.pools(node)
-            for device in (*pool.devices, *pool.elsewhere)
+            for device in (*pool.devices, *pool.other_nodes_devices)
         )
 
     def allocation(self, node: NodeView) -> Allocation:
@@ -254,7 +254,7 @@ class PodDevices(Record, eq=False, dict=True):
         """
         unavailable: set[str] = set()
         for trace in traces:
-            rejection = trace.first
+            rejection = trace.reported_verdict
             if rejection is None:
                 continue
             for cause in rejection.causes:
@@ -262,7 +262,7 @@ class PodDevices(Record, eq=False, dict=True):
                     unavailable.add(cause.claim)
 
         unused_by_others: set[str] = set()
-        for allocated in self.placed:
+        for allocated in self.allocated_claims:
             reserved_for = allocated.claim.status.reserved_for
             is_for_pod = all(user.uid == pod.pod.metadata.uid for user in reserved_for)
             if is_for_pod and len(reserved_for) <= 1:
@@ -270,5 +270,5 @@ class PodDevices(Record, eq=False, dict=True):
 
         if qualifying := unavailable & unused_by_others:
             return tuple(sorted(qualifying))
-        leftover = self.extended.earlier if self.extended is not None else None
+        leftover = self.extended.leftover_claim if self.extended is not None else None
         return () if leftover is None else (f"{leftover.namespace}/{leftover.name}",)

@@ -24,20 +24,20 @@ from kschedx.model.api.devices import (
     ResourceSliceSpec,
 )
 from kschedx.model.api.quantity import to_nano
-from kschedx.model.api.selectors import matches_any_term, node_terms
+from kschedx.model.api.selectors import matches_any_term, parse_node_terms
 from kschedx.model.cel.errors import EvaluationError
 from kschedx.model.cel.selector import Attribute, CelDevice, CelSelector, to_selector_device
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.replay.schedulers.kube.devices.features import Features
 
-OPTIONAL_OPERATIONS: Final = "DRAOptionalNodeOperations"
+OPTIONAL_OPERATIONS_FEATURE: Final = "DRAOptionalNodeOperations"
 """The feature that a node must declare before it can use devices with `skipNodeOperations`."""
 
 DeviceId = tuple[str, str, str]
 """The ID of a device: (driver, pool, device name)."""
 PoolId = tuple[str, str]
 """The ID of a pool: (driver, pool name)."""
-Counter = tuple[str, str]
+CounterId = tuple[str, str]
 """The ID of a shared counter: (counter set, counter name)."""
 
 
@@ -85,7 +85,7 @@ class PublishedDevice:
         result = self._selector_results.get(selector)
         if result is None:
             try:
-                result = selector.matches(self.selectable)
+                result = selector.matches(self.cel_device)
             except EvaluationError as error:
                 result = error
             self._selector_results[selector] = result
@@ -94,7 +94,7 @@ class PublishedDevice:
         return result
 
     @cached_property
-    def selectable(self) -> CelDevice:
+    def cel_device(self) -> CelDevice:
         """The device as a CEL selector sees it."""
         device = to_selector_device(self.driver, self.spec, lists=self._lists)
         return replace(device, allow_multiple_allocations=self.shared)
@@ -105,7 +105,7 @@ class PublishedDevice:
         return {name: to_nano(capacity.value) for name, capacity in self.spec.capacity.items()}
 
     @cached_property
-    def counters(self) -> tuple[tuple[Counter, int], ...]:
+    def counters(self) -> tuple[tuple[CounterId, int], ...]:
         """The amount of each pool counter that the device consumes, in units of 10^-9."""
         return tuple(
             ((consumed.counter_set, name), to_nano(counter.value))
@@ -131,7 +131,7 @@ class PublishedDevice:
         None if the scheduler does not know the value's type. Raises KeyError if the device has no
         such attribute.
         """
-        attributes = self.selectable.attributes
+        attributes = self.cel_device.attributes
         if name in attributes:
             return attributes[name]
         domain, slash, local_name = name.partition("/")
@@ -139,7 +139,7 @@ class PublishedDevice:
             raise KeyError(name)
         return attributes[local_name]
 
-    def reaches(self, node: NodeView) -> bool:
+    def is_accessible_from(self, node: NodeView) -> bool:
         """Return whether the node can access the device, according to the device's own fields.
 
         Those fields, such as `nodeName`, apply only if the ResourceSlice sets
@@ -157,7 +157,9 @@ def _includes_node(spec: Device | ResourceSliceSpec, node: NodeView) -> bool:
     if spec.all_nodes:
         return True
     selector = spec.node_selector
-    return selector is not None and matches_any_term(node_terms(selector), node.name, node.labels)
+    return selector is not None and matches_any_term(
+        parse_node_terms(selector), node.name, node.labels
+    )
 
 
 class DevicePool(Record, eq=False):
@@ -166,23 +168,23 @@ class DevicePool(Record, eq=False):
     id: PoolId
     devices: tuple[PublishedDevice, ...] = ()
     """The pool's devices for this node, in the order in which they are tried."""
-    elsewhere: tuple[PublishedDevice, ...] = ()
+    other_nodes_devices: tuple[PublishedDevice, ...] = ()
     """The pool's devices that only other nodes can access.
 
     They matter because they may consume the same shared counters as this node's devices.
     """
-    counters: Mapping[Counter, int] = field(default_factory=dict)
+    counters: Mapping[CounterId, int] = field(default_factory=dict)
     """The total amount of each shared counter, in units of 10^-9."""
-    slices: int = 0
+    slice_count: int = 0
     """The number of the pool's ResourceSlices that were found."""
-    expected: int = 0
+    expected_slice_count: int = 0
     """The number of ResourceSlices that the driver declares for the pool."""
     problem: str = ""
     """The reason why the pool is invalid; empty if it is valid."""
 
     @property
     def incomplete(self) -> bool:
-        return self.slices != self.expected
+        return self.slice_count != self.expected_slice_count
 
     @property
     def usable(self) -> bool:
@@ -235,8 +237,8 @@ class Inventory:
                     resource_slice,
                     device,
                     _device_taints(resource_slice, device, taint_rules),
-                    shares=features.shares,
-                    lists=features.lists,
+                    shares=features.consumable_capacity,
+                    lists=features.list_attributes,
                 )
                 for device in resource_slice.spec.devices
             )
@@ -268,7 +270,7 @@ class Inventory:
         for slice_ in self._multi_node_slices:
             if not slice_.spec.per_device_node_selection:
                 continue
-            if any(device.reaches(node) for device in slice_.devices):
+            if any(device.is_accessible_from(node) for device in slice_.devices):
                 pool_ids.add(slice_.pool_id)
         yield from sorted(pool_ids)
 
@@ -305,7 +307,9 @@ class Inventory:
             has_only_counters = slice_.has_counters and self.features.separate_counters
             if has_only_counters or slice_.spec.per_device_node_selection is not None:
                 return False
-        return not (self.features.ignores_groups and _uses_compatibility_groups(slice_))
+        return not (
+            self.features.ignores_compatibility_groups and _uses_compatibility_groups(slice_)
+        )
 
     def _applies_to_node(self, slice_: _Slice, node: NodeView) -> bool:
         spec = slice_.spec
@@ -318,7 +322,7 @@ class Inventory:
         if spec.node_name or spec.all_nodes or spec.node_selector is not None:
             return _includes_node(spec, node)
         return bool(spec.per_device_node_selection) and any(
-            device.reaches(node) for device in slice_.devices
+            device.is_accessible_from(node) for device in slice_.devices
         )
 
     def _build_pool(self, pool_id: PoolId, node_slices: Sequence[_Slice]) -> DevicePool | None:
@@ -329,7 +333,7 @@ class Inventory:
         """
         expected = node_slices[0].spec.pool.resource_slice_count
         all_slices: Sequence[_Slice] = node_slices
-        if len(node_slices) != expected and self.features.only_complete:
+        if len(node_slices) != expected and self.features.skips_unusable_pools:
             # The pool may still be complete: the missing slices may be for other nodes.
             generation = node_slices[0].generation
             if any(slice_.generation > generation for slice_ in self._by_pool[pool_id]):
@@ -338,18 +342,23 @@ class Inventory:
                 slice_
                 for slice_ in self._by_pool[pool_id]
                 if slice_.generation == generation
-                and not (self.features.ignores_groups and _uses_compatibility_groups(slice_))
+                and not (
+                    self.features.ignores_compatibility_groups
+                    and _uses_compatibility_groups(slice_)
+                )
             ]
             if len(all_slices) != expected:
-                return DevicePool(pool_id, slices=len(all_slices), expected=expected)
+                return DevicePool(
+                    pool_id, slice_count=len(all_slices), expected_slice_count=expected
+                )
 
         if not self.features.partitions:
             devices = _devices_in(node_slices)
             return DevicePool(
                 pool_id,
                 devices,
-                slices=len(all_slices),
-                expected=expected,
+                slice_count=len(all_slices),
+                expected_slice_count=expected,
                 problem=_duplicate_device_error(devices),
             )
 
@@ -365,7 +374,7 @@ class Inventory:
             for slice_ in all_slices
             if not slice_.has_counters and slice_.name not in node_slice_names
         )
-        counters: dict[Counter, int] = {}
+        counters: dict[CounterId, int] = {}
         problem = (
             _duplicate_device_error(devices)
             or _read_counters(all_slices, counters)
@@ -420,7 +429,7 @@ def _duplicate_device_error(devices: Iterable[PublishedDevice]) -> str:
     return ""
 
 
-def _read_counters(slices: Iterable[_Slice], counters: dict[Counter, int]) -> str:
+def _read_counters(slices: Iterable[_Slice], counters: dict[CounterId, int]) -> str:
     """Add the `sharedCounters` values of the ResourceSlices to `counters`.
 
     Returns an error message if two counter sets have the same name, otherwise "".
@@ -437,7 +446,7 @@ def _read_counters(slices: Iterable[_Slice], counters: dict[Counter, int]) -> st
 
 
 def _unknown_counter_error(
-    devices: Iterable[PublishedDevice], counters: Mapping[Counter, int]
+    devices: Iterable[PublishedDevice], counters: Mapping[CounterId, int]
 ) -> str:
     """Return an error message if a device consumes a counter that the pool lacks, otherwise ""."""
     set_names = {counter_set for counter_set, _ in counters}

@@ -33,7 +33,7 @@ from kschedx.model.cel.errors import CompileError, EvaluationError, NotEvaluated
 from kschedx.model.cel.selector import compile_selector
 from kschedx.replay.engine.causes.cause import Cause, NotModelled
 from kschedx.replay.engine.causes.devices import SelectorFailed
-from kschedx.replay.schedulers.kube.devices.capacity import Share, shares
+from kschedx.replay.schedulers.kube.devices.capacity import Share, capacity_shares
 from kschedx.replay.schedulers.kube.devices.features import Features
 from kschedx.replay.schedulers.kube.devices.published import PublishedDevice
 
@@ -66,7 +66,7 @@ class WantedRequest(Record, eq=False, dict=True):
     _matches: dict[PublishedDevice, bool | AbortedError] = field(default_factory=dict)
     """A cache for `matches`: the result for each device, or the error that it raised."""
     _shares: dict[PublishedDevice, dict[str, Share] | None] = field(default_factory=dict)
-    """A cache of the results of `shares`."""
+    """A cache of the results of `capacity_shares`."""
 
     @property
     def full_name(self) -> str:
@@ -128,14 +128,14 @@ class WantedRequest(Record, eq=False, dict=True):
         if device not in self._shares:
             amounts = self.capacity_on(device, features)
             capacities = device.spec.capacity
-            if self.is_free(features):
+            if self.consumes_nothing(features):
                 # Such a request only needs the device to have the amounts that it names. Other
                 # capacities and the `requestPolicy` are left out.
                 named = capacities.keys() & amounts.keys()
                 capacities = {
                     name: DeviceCapacity(capacities[name].value) for name in sorted(named)
                 }
-            self._shares[device] = shares(amounts, capacities, features)
+            self._shares[device] = capacity_shares(amounts, capacities, features)
         return self._shares[device]
 
     def capacity_on(self, device: PublishedDevice, features: Features) -> Mapping[str, Quantity]:
@@ -156,7 +156,7 @@ class WantedRequest(Record, eq=False, dict=True):
             raise AbortedError(NotModelled(f"request {self.name} with two names for one capacity"))
         return amounts
 
-    def is_free(self, features: Features) -> bool:
+    def consumes_nothing(self, features: Features) -> bool:
         """Return whether the request consumes neither capacity nor shared counters."""
         return self.admin_access and features.admin_access_is_free
 
@@ -192,7 +192,7 @@ class WantedRequest(Record, eq=False, dict=True):
                     NotModelled(f"device selector {expression!r} ({error})")
                 ) from error
             except EvaluationError as error:
-                decision = compile_selector(expression, self.minor).decided_by(device.selectable)
+                decision = compile_selector(expression, self.minor).decided_by(device.cel_device)
                 # The parts of the expression that read something that the device does not have.
                 missing_parts = (
                     reading.source for reading in decision.readings if reading.value is None
@@ -225,7 +225,7 @@ class WantedClaim(Record, eq=False):
     constraints: tuple[DeviceConstraint, ...] = ()
 
 
-def wanted_claim(
+def prepare_wanted_claim(
     claim: ResourceClaim,
     classes: Mapping[str, DeviceClass],
     minor: int,

@@ -24,8 +24,8 @@ from kschedx.replay.engine.causes.devices import (
     RequestNotSupported,
     TooManyDevices,
 )
-from kschedx.replay.schedulers.kube.devices.constraints import Constraint, elements
-from kschedx.replay.schedulers.kube.devices.holdings import Holdings, Supply, shares_of
+from kschedx.replay.schedulers.kube.devices.constraints import Constraint, typed_elements
+from kschedx.replay.schedulers.kube.devices.holdings import DeviceSupply, Holdings, shares_of
 from kschedx.replay.schedulers.kube.devices.published import PublishedDevice
 from kschedx.replay.schedulers.kube.devices.requests import (
     AbortedError,
@@ -77,7 +77,7 @@ class DeviceSearch:
     def __init__(
         self,
         claims: Sequence[WantedClaim],
-        supply: Supply,
+        supply: DeviceSupply,
         max_steps: int,
         on_dead_end: OnDeadEnd = lambda claim_index, request: None,
     ) -> None:
@@ -98,7 +98,7 @@ class DeviceSearch:
         self.candidates = [
             device
             for pool in self.pools
-            if pool.usable or not self.features.only_complete
+            if pool.usable or not self.features.skips_unusable_pools
             for device in pool.devices
         ]
         """The devices of the node's pools, in the order in which they are tried."""
@@ -163,7 +163,7 @@ class DeviceSearch:
         requests = frozenset(spec.requests)
         if spec.match_attribute is not None:
             return Constraint(spec.match_attribute, requests)
-        if spec.distinct_attribute is not None and self.features.distinct:
+        if spec.distinct_attribute is not None and self.features.distinct_attribute:
             remembers = self.features.distinct_compares_all
             return Constraint(
                 spec.distinct_attribute, requests, distinct=True, remembers_values=remembers
@@ -184,7 +184,7 @@ class DeviceSearch:
                 )
             if request.takes_all:
                 # Before 1.36, the second subrequest gets the cached selector results of the first.
-                cache_index = index if self.features.combinations else max(index - 1, 0)
+                cache_index = index if self.features.tries_each_set_once else max(index - 1, 0)
                 self._required_devices[request] = self._all_matching_devices(
                     request, match_caches[cache_index]
                 )
@@ -220,19 +220,19 @@ class DeviceSearch:
 
         The request skips a device that has too little capacity for it.
         """
-        if not self.features.shares:
+        if not self.features.consumable_capacity:
             return True
-        if not self.features.whole_capacity:
-            return self.holdings.fits(request, device)
+        if not self.features.all_uses_total_capacity:
+            return self.holdings.has_capacity_for(request, device)
         needed = shares_of(request, device, self.features, device.spec.name)
         return needed is not None and all(
             share.allowed and share.nano <= device.capacities[name]
             for name, share in needed.items()
         )
 
-    def reaches(self, device: PublishedDevice) -> bool:
+    def node_can_access(self, device: PublishedDevice) -> bool:
         """Return whether the node of this search can access the device."""
-        return device.reaches(self._node)
+        return device.is_accessible_from(self._node)
 
     def selects(self, request: WantedRequest, device: PublishedDevice) -> bool:
         """Return whether the device matches the request and the node can access it.
@@ -241,7 +241,7 @@ class DeviceSearch:
         """
         if device.spec.binding_conditions and not self.features.binding_conditions:
             return False
-        return request.matches(device) and self.reaches(device)
+        return request.matches(device) and self.node_can_access(device)
 
     def _search_claim(self, claim_index: int) -> _SearchCall:
         """Search for the devices of this claim and of all later claims."""
@@ -309,13 +309,13 @@ class DeviceSearch:
             candidates = required_devices
             positions = range(chosen_count, chosen_count + 1)
             # Before 1.36, upstream goes on with the first subrequest, whichever it was trying.
-            next_subrequest = subrequest_index if self.features.combinations else 0
+            next_subrequest = subrequest_index if self.features.tries_each_set_once else 0
         else:
             candidates = self.candidates
             positions = range(start, len(candidates))
             next_subrequest = subrequest_index
         # Looking only at later candidates tries each set of devices once, and not in every order.
-        skips_earlier = self.features.combinations and required_devices is None
+        skips_earlier = self.features.tries_each_set_once and required_devices is None
 
         for position in positions:
             if not self._try_device(claim_index, request, candidates[position]):
@@ -326,7 +326,7 @@ class DeviceSearch:
             )
             if outcome is _Outcome.FOUND:
                 return outcome
-            self.holdings.drop(claim_index)
+            self.holdings.release_last(claim_index)
             if outcome is _Outcome.TOO_MANY or required_devices is not None:
                 return outcome  # another device for this request would not help
         self._on_dead_end(claim_index, request)
@@ -338,12 +338,14 @@ class DeviceSearch:
     ) -> bool:
         """Try to allocate the device to the request, and return whether that worked."""
         self._count_steps()
-        if self.holdings.busy(claim_index, request, device):
+        if self.holdings.is_busy(claim_index, request, device):
             return False
         if not request.takes_all:  # the devices of a request for all were selected in `prepare`
             if not self.selects(request, device):
                 return False
-            if self.features.shares and not self.holdings.fits(request, device):
+            if self.features.consumable_capacity and not self.holdings.has_capacity_for(
+                request, device
+            ):
                 return False
         return self.holdings.take(claim_index, request, device)
 
@@ -443,7 +445,7 @@ class DeadEnds:
             is_supported = holdings.is_supported(device)
             suits_request = [
                 request.matches(device)
-                and holdings.fits(request, device)
+                and holdings.has_capacity_for(request, device)
                 and not untolerated_taint(device, request)
                 for request in self._requests
             ]
@@ -456,6 +458,6 @@ class DeadEnds:
 def _attribute_key(device: PublishedDevice, attribute: str) -> Hashable:
     """Return an attribute's value in a comparable form; None if the device lacks the attribute."""
     try:
-        return elements(device.attribute(attribute))
+        return typed_elements(device.attribute(attribute))
     except KeyError:
         return None

@@ -1,8 +1,8 @@
 """kube-scheduler's exact messages for pods that cannot get their DRA devices.
 
-kschedx records why a pod cannot be scheduled as a typed `Cause`. `TEXTS` turns each cause about
-devices or ResourceClaims into the text of the real scheduler, such as "cannot allocate all claims".
-The texts must match upstream's to the letter, and some differ between releases.
+kschedx records why a pod cannot be scheduled as a typed `Cause`. `DEVICE_TEXT_BUILDERS` turns each
+cause about devices or ResourceClaims into the text of the real scheduler, such as "cannot allocate
+all claims". The texts must match upstream's to the letter, and some differ between releases.
 
 Upstream: plugins/dynamicresources/dynamicresources.go, dynamic-resource-allocation structured.
 Differences: none.
@@ -50,10 +50,10 @@ def _selector_error_text(cause: devices.SelectorFailed, release: Release) -> str
     error = cause.error
     if release.since(37):
         # From 1.37 on, the message names the device, and may add a hint to the error.
-        from kschedx.model.cel.errors import with_hint
+        from kschedx.model.cel.errors import add_missing_key_hint
 
         device = f" on device {cause.device}"
-        error = with_hint(error)
+        error = add_missing_key_hint(error)
     return f"{owner}: selector #{cause.selector}{device}: CEL runtime error: {error}"
 
 
@@ -96,7 +96,7 @@ def _uncountable_capacity_text(cause: devices.CapacityNotCountable) -> str:
     )
 
 
-TEXTS: Final[Mapping[type[Cause], Callable[[Any, Release], str]]] = {
+DEVICE_TEXT_BUILDERS: Final[Mapping[type[Cause], Callable[[Any, Release], str]]] = {
     devices.DevicesElsewhere: lambda *_: _NOT_AVAILABLE_TEXT,
     devices.DeviceNotReady: lambda *_: _NOT_AVAILABLE_TEXT,
     devices.OptionalOperationsMissing: lambda *_: _NOT_AVAILABLE_TEXT,

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Final, Self
 from kschedx.base.durations import seconds_in_duration
 from kschedx.base.record import cached_property
 from kschedx.model.api.optional import DEVICE_CLASS
-from kschedx.model.api.plugin_args import DynamicResourcesArgs, read_args, unusable_args
+from kschedx.model.api.plugin_args import DynamicResourcesArgs, invalid_args_error, read_args
 from kschedx.model.api.release import Release
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.pod_view import PodView
@@ -34,7 +34,10 @@ from kschedx.replay.engine.plugin import (
     ScorePlugin,
     default_normalize,
 )
-from kschedx.replay.schedulers.kube.device_resources import is_served, serving_classes
+from kschedx.replay.schedulers.kube.device_resources import (
+    can_be_provided_by_devices,
+    device_classes_by_resource,
+)
 from kschedx.replay.schedulers.kube.plugin import KubePlugin
 
 if TYPE_CHECKING:
@@ -61,14 +64,16 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin, 
     def from_args(cls, args: Mapping[str, Any], release: Release) -> Self:
         parsed = read_args(DynamicResourcesArgs, cls.name, args)
         if "filterTimeout" in args and not release.enabled("DRASchedulerFilterTimeout"):
-            raise unusable_args(cls.name, "filterTimeout needs DRASchedulerFilterTimeout")
+            raise invalid_args_error(cls.name, "filterTimeout needs DRASchedulerFilterTimeout")
         if "bindingTimeout" in args:
             from kschedx.replay.schedulers.kube.devices.features import features_of
 
             if not features_of(release).binding_conditions:
-                raise unusable_args(cls.name, "bindingTimeout needs DRADeviceBindingConditions")
+                raise invalid_args_error(
+                    cls.name, "bindingTimeout needs DRADeviceBindingConditions"
+                )
         if seconds_in_duration(parsed.binding_timeout) < 1:
-            raise unusable_args(cls.name, "bindingTimeout is less than a second")
+            raise invalid_args_error(cls.name, "bindingTimeout is less than a second")
         return cls(
             release,
             seconds_in_duration(parsed.filter_timeout),
@@ -83,7 +88,7 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin, 
         if pod.pod.spec.resource_claims:
             return True
         # The devices behind an extended resource are counted in claims too, and not on the node.
-        return not serving_classes(cluster).keys().isdisjoint(pod.spec_requests)
+        return not device_classes_by_resource(cluster).keys().isdisjoint(pod.spec_requests)
 
     def hold(self, pod: PodView, cluster: ClusterView) -> Iterator[Cause]:
         """Yield a claim's problem that keeps the pod out of the queue. Upstream: PreEnqueue."""
@@ -102,7 +107,7 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin, 
             return SKIP
         # A pod without claims needs devices too if a DeviceClass provides one of its resources.
         may_use_device_class = cluster.snapshot.all(DEVICE_CLASS.if_loaded) and any(
-            map(is_served, pod.spec_requests)
+            map(can_be_provided_by_devices, pod.spec_requests)
         )
         if not (pod.pod.spec.resource_claims or may_use_device_class):
             return SKIP  # without loading the code for devices
@@ -143,13 +148,13 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin, 
         if not self.release.enabled("DRAPrioritizedList"):
             return None
         state: PodDevices | None = self.prepare(pod, cluster).state
-        if state is None or not state.wanted:
+        if state is None or not state.unallocated_claims:
             return None
-        if state.placed and not self.release.since(35, 12):
+        if state.allocated_claims and not self.release.since(35, 12):
             # Older releases fail to score a pod that has both allocated and unallocated claims.
             raise CycleError(
                 f'running Score plugins: plugin "{self.name}" failed with: number of allocations '
-                f"{len(state.wanted)} is smaller than number of claims"
+                f"{len(state.unallocated_claims)} is smaller than number of claims"
             )
         requests = (request for claim in state.claims for request in claim.spec.devices.requests)
         return state if any(request.first_available for request in requests) else None
@@ -171,13 +176,13 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin, 
 
     def _served_requests(self, state: PodDevices, node: NodeView) -> set[tuple[str, str]]:
         """Return (claim key, full request name) for each request that has a device on the node."""
-        _, chosen_per_claim = self._allocator.result(state, node)
+        _, chosen_per_claim = self._allocator.search_result(state, node)
         served = {
             (chosen.request.claim, chosen.request.full_name)
             for chosen_devices in chosen_per_claim
             for chosen in chosen_devices
         }
-        for allocated in state.placed:
+        for allocated in state.allocated_claims:
             allocation = allocated.claim.status.allocation
             if allocation is not None:
                 for device in allocation.devices.results:

@@ -15,7 +15,7 @@ from collections.abc import Sequence
 from typing import ClassVar, Final
 
 from kschedx.base.record import Record
-from kschedx.model.api.node import reported_name, short_name
+from kschedx.model.api.node import normalize_image_name, shorten_image_digest
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.pod_view import PodView
@@ -29,7 +29,7 @@ MAX_BYTES_PER_IMAGE: Final = 1000 * 1024 * 1024
 """A node scores 100 if the pod's images on it average at least this weighted size."""
 
 
-class Images(Record):
+class ImageLocalityState(Record):
     """The pod's images and the nodes that have them."""
 
     images: tuple[tuple[int, frozenset[str]], ...]
@@ -46,9 +46,11 @@ def images_of(pod: Pod) -> tuple[tuple[str, ...], tuple[str, ...]]:
     """Return the images of the pod's containers and the images of its image volumes."""
     spec = pod.spec
     containers = (*spec.init_containers, *spec.containers)
-    container_images = tuple(reported_name(container.image) for container in containers)
+    container_images = tuple(normalize_image_name(container.image) for container in containers)
     volume_images = tuple(
-        reported_name(volume.image.reference) for volume in spec.volumes if volume.image is not None
+        normalize_image_name(volume.image.reference)
+        for volume in spec.volumes
+        if volume.image is not None
     )
     return container_images, volume_images
 
@@ -63,7 +65,7 @@ class ImageLocality(KubePlugin, ScorePlugin):
 
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
-    ) -> Images:
+    ) -> ImageLocalityState:
         container_images, volume_images = images_of(pod.pod)
         # Image volumes earn points from 1.36 on, but raise the maximum only from 1.37 on.
         names = container_images
@@ -74,9 +76,9 @@ class ImageLocality(KubePlugin, ScorePlugin):
             image_count += len(volume_images)
         by_name = cluster.cached_for_nodes(_locate_images, frozenset(names))
         cached_images = tuple(by_name[name] for name in names if name in by_name)
-        return Images(cached_images, MAX_BYTES_PER_IMAGE * image_count)
+        return ImageLocalityState(cached_images, MAX_BYTES_PER_IMAGE * image_count)
 
-    def score(self, state: Images, node: NodeView) -> int:
+    def score(self, state: ImageLocalityState, node: NodeView) -> int:
         if not state.images:
             return 0
         bytes_on_node = sum(size for size, node_names in state.images if node.name in node_names)
@@ -91,7 +93,7 @@ def _locate_images(
 ) -> dict[str, tuple[int, frozenset[str]]]:
     """Return (weighted size, names of the nodes that have it) for each image that some node has."""
     # A large snapshot may list an image under a shortened digest, so look for both forms.
-    full_names = {short_name(name): name for name in sorted(names)}
+    full_names = {shorten_image_digest(name): name for name in sorted(names)}
     full_names.update({name: name for name in names})
     listed_names = frozenset(full_names)
 

@@ -20,8 +20,8 @@ from typing import Any, ClassVar, Final, Self
 from kschedx.base.record import Record, replace
 from kschedx.base.words import inflect
 from kschedx.model.api.core import Namespace
-from kschedx.model.api.label_syntax import WORDING
-from kschedx.model.api.plugin_args import InterPodAffinityArgs, read_args, unusable_args
+from kschedx.model.api.label_syntax import CURRENT_WORDING_MINOR
+from kschedx.model.api.plugin_args import InterPodAffinityArgs, invalid_args_error, read_args
 from kschedx.model.api.release import Release
 from kschedx.model.api.selectors import NOTHING
 from kschedx.model.cluster.affinity import AffinityTerm, AffinityTerms
@@ -32,8 +32,8 @@ from kschedx.replay.engine.causes.cause import Cause, FilterResult, SnapshotLack
 from kschedx.replay.engine.causes.neighbours import (
     AffinityLabelMissing,
     AffinityUnreadable,
-    NoPodToBeNear,
-    PodToBeApartFrom,
+    PodAffinityNotMet,
+    PodAntiAffinityConflict,
     RepelledByPod,
 )
 from kschedx.replay.engine.plugin import (
@@ -46,9 +46,9 @@ from kschedx.replay.engine.plugin import (
     ScorePlugin,
 )
 from kschedx.replay.schedulers.kube.plugin import KubePlugin
-from kschedx.replay.schedulers.shared.pair_counts import Match, PairCounts, conflicts
+from kschedx.replay.schedulers.shared.pair_counts import Match, PairCounts, anti_affinity_conflicts
 
-CORRECT_FROM: Final = {34: 13, 35: 10, 36: 6}
+NAMESPACE_SELECTOR_FIXED_IN: Final = {34: 13, 35: 10, 36: 6}
 """For each minor version, the first patch release with a fix for `namespaceSelector`.
 
 For example, `34: 13` means 1.34.13. Without the fix, the operators NotIn and DoesNotExist match
@@ -62,7 +62,7 @@ class IncomingTerm(Record):
     term: AffinityTerm
     namespaces: frozenset[str] | None
     """The namespaces that the term applies to; None for all namespaces."""
-    lacks_namespaces: bool = False
+    may_be_incomplete: bool = False
     """Whether `namespaces` may be incomplete because the snapshot has no Namespaces."""
 
     @property
@@ -82,7 +82,7 @@ class IncomingTerm(Record):
                 for pod in pods:
                     yield pod, cluster.nodes[node_name]
 
-    def where(self) -> str:
+    def describe_namespaces(self) -> str:
         """Describe in words which namespaces the term applies to.
 
         Examples are "any namespace" and "namespaces a, b". A `namespaceSelector` is shown as a
@@ -113,7 +113,7 @@ def _resolve_namespaces(term: AffinityTerm, cluster: ClusterView, release: Relea
         return IncomingTerm(term, term.namespaces)
     # Releases without the fix also test the selector against an empty set of labels, whatever the
     # other pod's namespace is. NotIn and DoesNotExist match that, and so match every namespace.
-    has_fix = release.since(release.minor, CORRECT_FROM.get(release.minor, 0))
+    has_fix = release.since(release.minor, NAMESPACE_SELECTOR_FIXED_IN.get(release.minor, 0))
     if selector.empty or (not has_fix and selector.matches({})):
         return IncomingTerm(term, None)
     namespaces = cluster.snapshot.all(Namespace).values()
@@ -124,7 +124,7 @@ def _resolve_namespaces(term: AffinityTerm, cluster: ClusterView, release: Relea
     return IncomingTerm(term, term.namespaces | names, lacks_namespaces)
 
 
-Pair = tuple[str, str]
+TopologyDomain = tuple[str, str]
 """A topology domain as (topology key, label value)."""
 
 _NO_PAIRS: Final[PairCounts[str]] = PairCounts({}, ())
@@ -144,7 +144,7 @@ class _AffinityState(Record):
     """For each topology domain, the running pods that match one of `anti_terms`."""
     repelling: PairCounts[str] = _NO_PAIRS
     """For each topology domain, the running pods whose anti-affinity selects the new pod."""
-    perhaps_repelling: frozenset[Pair] = frozenset()
+    perhaps_repelling: frozenset[TopologyDomain] = frozenset()
     """Topology domains from which a running pod's anti-affinity may exclude the new pod.
 
     This is uncertain because the term has a `namespaceSelector`, and the labels of the new pod's
@@ -160,7 +160,7 @@ class _AffinityState(Record):
         uncounted = cls(pod, namespace_labels, affinity_terms, anti_terms)
 
         repelling: list[Match[str]] = []
-        perhaps_repelling: set[Pair] = set()
+        perhaps_repelling: set[TopologyDomain] = set()
         for node, pods in cluster.pods_that_may_repel(pod):
             repelling += uncounted._repelling_matches(pods, node)
             if not has_namespaces:
@@ -197,7 +197,9 @@ class _AffinityState(Record):
         """Return the state after adding pods to the node and removing pods from it."""
         if not self.affinity_terms and not self.anti_terms:
             # Where no pod repels the new pod, removing pods changes nothing.
-            changed = (*added, *removed) if self.repelling.any_in(node.labels) else added
+            changed = (
+                (*added, *removed) if self.repelling.has_match_for_node(node.labels) else added
+            )
             if not changed or not self._repelling_matches(changed, node):
                 return self
         affinity = self.affinity_counts.with_changes(
@@ -253,7 +255,9 @@ class _AffinityState(Record):
             return lists_namespace and term.selector.matches(self.pod.labels)
         return term.matches(self.pod.namespace, self.pod.labels, self.namespace_labels or {})
 
-    def _perhaps_repelling_domains(self, pods: Iterable[PodView], node: NodeView) -> Iterator[Pair]:
+    def _perhaps_repelling_domains(
+        self, pods: Iterable[PodView], node: NodeView
+    ) -> Iterator[TopologyDomain]:
         """Yield the domains from which the anti-affinity of `pods` may exclude the new pod.
 
         This covers the terms that match the new pod's labels and have a `namespaceSelector`.
@@ -276,7 +280,9 @@ class _AffinityState(Record):
         anti-affinity affects few nodes.
         """
         return (
-            self.may_exclude_any or self.anti_counts.any_in(labels) or self.repelling.any_in(labels)
+            self.may_exclude_any
+            or self.anti_counts.has_match_for_node(labels)
+            or self.repelling.has_match_for_node(labels)
         )
 
     @property
@@ -285,7 +291,7 @@ class _AffinityState(Record):
         if self.affinity_terms or self.perhaps_repelling:
             return True
         for term in self.anti_terms:  # noqa: SIM110  # called for every node: a generator is slower
-            if term.lacks_namespaces:
+            if term.may_be_incomplete:
                 return True
         return False
 
@@ -323,7 +329,7 @@ class _AffinityState(Record):
         ]
         if not unsatisfied:
             return
-        if any(term.lacks_namespaces for term in terms):
+        if any(term.may_be_incomplete for term in terms):
             # A matching pod may run in a namespace that is not known to be selected.
             if not without_label:
                 yield SnapshotLacks("Namespace", "the namespaceSelector of the pod's affinity")
@@ -332,11 +338,11 @@ class _AffinityState(Record):
         if no_match_anywhere and all(term.matches(self.pod) for term in terms):
             return  # The first pod of a group that wants to be together can start anywhere.
         for term in unsatisfied:
-            yield NoPodToBeNear(
+            yield PodAffinityNotMet(
                 topology_key=term.topology_key,
                 domain=labels[term.topology_key],
                 selector=str(term.term.selector),
-                where=term.where(),
+                where=term.describe_namespaces(),
                 terms=len(terms),
                 elsewhere=not no_match_anywhere,
             )
@@ -344,17 +350,21 @@ class _AffinityState(Record):
     def _anti_affinity_causes(self, labels: Mapping[str, str]) -> Iterator[Cause]:
         """Yield why a node with these labels violates the new pod's required anti-affinity."""
         keys = dict.fromkeys(term.topology_key for term in self.anti_terms)
-        causes = list(conflicts(PodToBeApartFrom, self.anti_counts, keys, labels))
+        causes = list(
+            anti_affinity_conflicts(PodAntiAffinityConflict, self.anti_counts, keys, labels)
+        )
         yield from causes
         is_uncertain = any(
-            term.lacks_namespaces and term.topology_key in labels for term in self.anti_terms
+            term.may_be_incomplete and term.topology_key in labels for term in self.anti_terms
         )
         if is_uncertain and not causes:
             yield SnapshotLacks("Namespace", "the namespaceSelector of the pod's anti-affinity")
 
     def _repelling_causes(self, labels: Mapping[str, str]) -> Iterator[Cause]:
         """Yield why the anti-affinity of running pods keeps the new pod from such a node."""
-        causes = list(conflicts(RepelledByPod, self.repelling, self.repelling.keys, labels))
+        causes = list(
+            anti_affinity_conflicts(RepelledByPod, self.repelling, self.repelling.keys, labels)
+        )
         yield from causes
         is_uncertain = any(labels.get(key) == value for key, value in self.perhaps_repelling)
         if is_uncertain and not causes:
@@ -413,7 +423,7 @@ class InterPodAffinity(KubePlugin, FilterPlugin, ScorePlugin):
         weight = parsed.hard_pod_affinity_weight
         if not 0 <= weight <= _MAX_HARD_WEIGHT:
             problem = f"hardPodAffinityWeight: {weight} is not from 0 to {_MAX_HARD_WEIGHT}"
-            raise unusable_args(cls.name, problem)
+            raise invalid_args_error(cls.name, problem)
         return cls(release, weight, parsed.ignore_preferred_terms_of_existing_pods)
 
     def reads(self, pod: PodView) -> Reads:
@@ -442,7 +452,7 @@ class InterPodAffinity(KubePlugin, FilterPlugin, ScorePlugin):
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
         if pod.affinity.errors:
             # Users see the current wording. The scheduler's message has that of its own release.
-            current_text = pod.affinity.error_message(WORDING)
+            current_text = pod.affinity.error_message(CURRENT_WORDING_MINOR)
             release_text = pod.affinity.error_message(self.release.minor)
             old_text = "" if release_text == current_text else release_text
             return Prepared(rejects=(AffinityUnreadable(current_text, old_text),))

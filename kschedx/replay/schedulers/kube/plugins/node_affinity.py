@@ -12,7 +12,7 @@ from typing import Any, ClassVar, NamedTuple, Self
 
 from kschedx.base.record import replace
 from kschedx.model.api.label_syntax import join_errors
-from kschedx.model.api.plugin_args import NodeAffinityArgs, read_args, unusable_args
+from kschedx.model.api.plugin_args import NodeAffinityArgs, invalid_args_error, read_args
 from kschedx.model.api.pod import NodeAffinity as NodeAffinityRules
 from kschedx.model.api.release import Release
 from kschedx.model.api.selectors import (
@@ -21,7 +21,7 @@ from kschedx.model.api.selectors import (
     PreferredSchedulingTerm,
     SelectorError,
     matches_any_term,
-    node_terms,
+    parse_node_terms,
     term_errors,
 )
 from kschedx.model.cluster.node_view import NodeView
@@ -38,7 +38,11 @@ from kschedx.replay.engine.plugin import (
     default_normalize,
 )
 from kschedx.replay.schedulers.kube.plugin import KubePlugin
-from kschedx.replay.schedulers.shared.filters import NODE_NAME, mismatch, nearest_failure
+from kschedx.replay.schedulers.shared.filters import (
+    NODE_NAME_FIELD,
+    node_affinity_mismatch,
+    unmet_in_closest_term,
+)
 
 
 def _named_nodes(affinity: NodeAffinityRules) -> frozenset[str] | None:
@@ -53,7 +57,7 @@ def _named_nodes(affinity: NodeAffinityRules) -> frozenset[str] | None:
     for term in terms:
         names: frozenset[str] | None = None
         for requirement in term.match_fields:
-            if requirement.key == NODE_NAME and requirement.operator == IN:
+            if requirement.key == NODE_NAME_FIELD and requirement.operator == IN:
                 values = frozenset(requirement.values)
                 names = values if names is None else names & values
         if names is None:
@@ -106,16 +110,16 @@ class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
     @classmethod
     def from_args(cls, args: Mapping[str, Any], release: Release) -> Self:
         added = read_args(NodeAffinityArgs, cls.name, args).added_affinity or NodeAffinityRules()
-        required = node_terms(added.required) if added.required is not None else None
+        required = parse_node_terms(added.required) if added.required is not None else None
         for term in required or ():
             # An empty term matches no node, but is not an error.
             has_requirements = term.term.match_expressions or term.term.match_fields
             if has_requirements and not term.valid:
-                raise unusable_args(cls.name, "addedAffinity: a term cannot be parsed")
+                raise invalid_args_error(cls.name, "addedAffinity: a term cannot be parsed")
         try:
             return cls(release, required, _parse_preferred(added.preferred, release.minor))
         except SelectorError:
-            raise unusable_args(cls.name, "addedAffinity: a term cannot be parsed") from None
+            raise invalid_args_error(cls.name, "addedAffinity: a term cannot be parsed") from None
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
         required = RequiredNodeAffinity.of(pod.pod)
@@ -131,15 +135,15 @@ class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
     def filter(self, state: RequiredNodeAffinity, node: NodeView) -> Iterator[Cause]:
         added = self.added_required
         if added is not None and not matches_any_term(added, node.name, node.labels):
-            yield EnforcedAffinityMismatch(nearest_failure(added, node), len(added))
+            yield EnforcedAffinityMismatch(unmet_in_closest_term(added, node), len(added))
         else:
-            yield from mismatch(state, node)
+            yield from node_affinity_mismatch(state, node)
 
     def deciding_labels(self, state: RequiredNodeAffinity) -> frozenset[str] | None:
         """Return the keys of the node labels that `filter` reads; None if it reads node names."""
         pod_terms = state.terms or ()
         added_terms = self.added_required or ()
-        return replace(state, terms=(*pod_terms, *added_terms)).keys
+        return replace(state, terms=(*pod_terms, *added_terms)).label_keys
 
     def alike_nodes(
         self, state: RequiredNodeAffinity, cluster: ClusterView
@@ -147,7 +151,7 @@ class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
         """Group the nodes by the labels that `filter` reads, so that one per group is filtered."""
         keys = self.deciding_labels(state)
         if not keys:
-            return cluster.index.singly
+            return cluster.index.one_per_group
         return cluster.index.by_labels(tuple(sorted(keys))).values()
 
     def prepare_score(

@@ -15,8 +15,8 @@ from typing import Any, ClassVar, Self
 
 from kschedx.model.api.plugin_args import (
     NodeResourcesBalancedAllocationArgs,
+    invalid_args_error,
     read_args,
-    unusable_args,
 )
 from kschedx.model.api.release import Release
 from kschedx.model.cluster.node_view import NodeView
@@ -27,8 +27,8 @@ from kschedx.replay.schedulers.kube.plugin import KubePlugin
 from kschedx.replay.schedulers.kube.resource_scoring import (
     CPU_AND_MEMORY,
     ScoredResource,
+    resource_usages,
     scored_resources,
-    usages,
 )
 
 
@@ -67,7 +67,7 @@ class NodeResourcesBalancedAllocation(KubePlugin, ScorePlugin):
         parsed = read_args(NodeResourcesBalancedAllocationArgs, cls.name, args)
         resources = scored_resources(cls.name, parsed.resources, max_weight=1)
         if len({resource.name for resource in resources}) < len(resources):
-            raise unusable_args(cls.name, "a resource is named twice")
+            raise invalid_args_error(cls.name, "a resource is named twice")
         return cls(release, resources)
 
     def reads(self, pod: PodView) -> Reads:
@@ -85,7 +85,7 @@ class NodeResourcesBalancedAllocation(KubePlugin, ScorePlugin):
 
     def score(self, state: Sequence[int], node: NodeView) -> int:
         """Score the node for a pod with the requests in `state`."""
-        node_usages = usages(node, self.resources, state, stand_ins=False)
+        node_usages = resource_usages(node, self.resources, state, stand_ins=False)
         with_pod = _balance_score(
             [min(1.0, float(usage.requested) / float(usage.allocatable)) for usage in node_usages]
         )

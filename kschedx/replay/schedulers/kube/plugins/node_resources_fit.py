@@ -17,7 +17,7 @@ from kschedx.model.api.optional import DEVICE_CLASS
 from kschedx.model.api.plugin_args import NodeResourcesFitArgs, read_args
 from kschedx.model.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, PODS, wrap_int64
 from kschedx.model.api.release import Release
-from kschedx.model.cluster.accounting import is_extended, is_scalar
+from kschedx.model.cluster.accounting import is_extended_resource, is_scalar_resource
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.views import ClusterView
@@ -25,7 +25,7 @@ from kschedx.replay.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.replay.engine.causes.room import InsufficientResource, SidecarsDisabled, TooManyPods
 from kschedx.replay.engine.plugin import NodeFilter, Prepared, ScorePlugin
 from kschedx.replay.schedulers.kube.device_resources import (
-    NO_DEVICES,
+    NO_DEVICE_RESOURCES,
     DeviceResources,
     device_resources,
 )
@@ -33,9 +33,9 @@ from kschedx.replay.schedulers.kube.plugin import KubePlugin
 from kschedx.replay.schedulers.kube.resource_scoring import (
     LEAST_ALLOCATED,
     Strategy,
-    requests_with_stand_ins,
-    strategy,
-    usages,
+    parse_strategy,
+    requests_for_scoring,
+    resource_usages,
 )
 
 
@@ -44,7 +44,7 @@ class Requests(Record):
 
     amounts: tuple[tuple[str, int], ...]
     """The requests as (resource name, amount): cpu in millicores, all others in whole units."""
-    devices: DeviceResources = NO_DEVICES
+    devices: DeviceResources = NO_DEVICE_RESOURCES
     """The requested resources that DRA devices provide, or may provide, in place of the node."""
 
 
@@ -68,7 +68,7 @@ class NodeResourcesFit(KubePlugin, NodeFilter, ScorePlugin):
             release,
             frozenset(parsed.ignored_resources),
             frozenset(parsed.ignored_resource_groups),
-            strategy(cls.name, parsed.scoring_strategy),
+            parse_strategy(cls.name, parsed.scoring_strategy),
         )
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
@@ -78,12 +78,14 @@ class NodeResourcesFit(KubePlugin, NodeFilter, ScorePlugin):
             return Prepared(rejects=(SidecarsDisabled(),))
         requests = pod.spec_requests
         names = [name for name in (CPU, MEMORY, EPHEMERAL_STORAGE) if name in requests]
-        names += sorted(name for name in requests if is_scalar(name) and not self._is_ignored(name))
+        names += sorted(
+            name for name in requests if is_scalar_resource(name) and not self._is_ignored(name)
+        )
         amounts = tuple((name, requests[name]) for name in names if requests[name] > 0)
         return Prepared(Requests(amounts, device_resources(amounts, cluster, self.release)))
 
     def _is_ignored(self, resource: str) -> bool:
-        return is_extended(resource) and (
+        return is_extended_resource(resource) and (
             resource in self.ignored_resources
             or resource.partition("/")[0] in self.ignored_resource_groups
         )
@@ -121,7 +123,9 @@ class NodeResourcesFit(KubePlugin, NodeFilter, ScorePlugin):
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
     ) -> Sequence[int]:
-        return requests_with_stand_ins(pod, self.scoring.resources, self.release)
+        return requests_for_scoring(pod, self.scoring.resources, self.release)
 
     def score(self, state: Sequence[int], node: NodeView) -> int:
-        return self.scoring.score(usages(node, self.scoring.resources, state, stand_ins=True))
+        return self.scoring.score(
+            resource_usages(node, self.scoring.resources, state, stand_ins=True)
+        )

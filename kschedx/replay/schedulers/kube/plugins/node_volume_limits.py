@@ -46,7 +46,7 @@ from kschedx.replay.engine.causes.room import (
 )
 from kschedx.replay.engine.plugin import SKIP, ClaimFilter, CycleError, Prepared
 from kschedx.replay.schedulers.kube.csi_migration import (
-    BY_NAME,
+    IN_TREE_PLUGINS,
     NEVER_MIGRATED,
     InTreePlugin,
     TranslationError,
@@ -55,7 +55,7 @@ from kschedx.replay.schedulers.kube.csi_migration import (
     plugin_of,
 )
 from kschedx.replay.schedulers.kube.plugin import KubePlugin
-from kschedx.replay.schedulers.kube.wording import text_of
+from kschedx.replay.schedulers.kube.wording import scheduler_message
 
 _LIMIT_RESOURCE_PREFIX: Final = "attachable-volumes-csi-"
 """Name prefix of the node resources that give a CSI driver's volume limit.
@@ -63,20 +63,20 @@ _LIMIT_RESOURCE_PREFIX: Final = "attachable-volumes-csi-"
 They are used only before Kubernetes 1.32.
 """
 
-Handle = tuple[str, str]
+VolumeId = tuple[str, str]
 """The ID of a volume, as (driver, volume handle).
 
 A volume counts once towards a node's attachment limit, however many pods use it.
 """
 
 
-class Attachable(Record):
+class AttachableVolume(Record):
     """A volume that a CSI driver attaches, and that counts towards the driver's limit.
 
     An in-tree volume counts only on nodes where its plugin has migrated to CSI.
     """
 
-    handle: Handle
+    handle: VolumeId
     plugin: InTreePlugin | None = None
 
 
@@ -96,7 +96,7 @@ class ClaimMissing(Record):
     claim: str
 
 
-PodVolume = Attachable | FailingVolume | ClaimMissing | SnapshotLacks
+PodVolume = AttachableVolume | FailingVolume | ClaimMissing | SnapshotLacks
 """The result of looking up one volume of a pod.
 
 It is a SnapshotLacks if the lookup needs objects that are not in the snapshot.
@@ -144,7 +144,7 @@ class AttachableVolumes:
             return ClaimMissing(key)
         is_ephemeral = volume.persistent_volume_claim is None
         if is_ephemeral and not is_claim_made_for(claim, pod):
-            return FailingVolume(text_of(ClaimOfAnotherPod(key, pod.key), self._release))
+            return FailingVolume(scheduler_message(ClaimOfAnotherPod(key, pod.key), self._release))
         bound_to = claim.spec.volume_name
         if bound_to and not self._snapshot.read(PersistentVolume):
             return SnapshotLacks.named("PersistentVolume", bound_to)
@@ -167,10 +167,10 @@ class AttachableVolumes:
         if storage_class is None or storage_class.provisioner in NEVER_MIGRATED:
             return None
         # A class with an in-tree provisioner counts for the CSI driver that replaces it.
-        plugin = BY_NAME.get(storage_class.provisioner)
+        plugin = IN_TREE_PLUGINS.get(storage_class.provisioner)
         driver = storage_class.provisioner if plugin is None else plugin.driver
         # The real handle is not known yet, so make up one that no other volume has.
-        return Attachable((driver, f"claim {claim_key}"), plugin) if driver else None
+        return AttachableVolume((driver, f"claim {claim_key}"), plugin) if driver else None
 
 
 def _look_up_inline(volume: Volume) -> PodVolume | None:
@@ -179,33 +179,33 @@ def _look_up_inline(volume: Volume) -> PodVolume | None:
     if plugin is None:
         return None
     try:
-        return Attachable((plugin.driver, handle_of(volume, {})), plugin)
+        return AttachableVolume((plugin.driver, handle_of(volume, {})), plugin)
     except TranslationError as error:
         return FailingVolume(
             f"converting volume({volume.name}) from inline to csi: {error}", plugin
         )
 
 
-def _look_up_persistent(volume: PersistentVolume) -> Attachable | None:
+def _look_up_persistent(volume: PersistentVolume) -> AttachableVolume | None:
     """Return a PersistentVolume's driver and handle; None if it counts towards no limit."""
     csi = volume.spec.csi
     plugin = plugin_of(volume.spec)
     if csi is not None:
         is_complete = csi.driver and csi.volume_handle
-        return Attachable((csi.driver, csi.volume_handle)) if is_complete else None
+        return AttachableVolume((csi.driver, csi.volume_handle)) if is_complete else None
     if plugin is None:
         return None
     try:
         handle = handle_of(volume.spec, volume.labels)
     except TranslationError:
         return None
-    return Attachable((plugin.driver, handle), plugin) if handle else None
+    return AttachableVolume((plugin.driver, handle), plugin) if handle else None
 
 
 @cached_for_last  # the command `verify` needs the result again for every pod
-def _attached_by_node(snapshot: Snapshot) -> Mapping[str, set[Handle]]:
+def _attached_by_node(snapshot: Snapshot) -> Mapping[str, set[VolumeId]]:
     """Return the volumes that VolumeAttachments show as attached, by node name."""
-    by_node: dict[str, set[Handle]] = defaultdict(set)
+    by_node: dict[str, set[VolumeId]] = defaultdict(set)
     for attachment in snapshot.all(VolumeAttachment).values():
         spec = attachment.spec
         name = spec.source.persistent_volume_name
@@ -220,16 +220,16 @@ def _attached_by_node(snapshot: Snapshot) -> Mapping[str, set[Handle]]:
     return by_node
 
 
-def _attachable_anywhere(cluster: ClusterView, volumes: AttachableVolumes) -> frozenset[Handle]:
+def _attachable_anywhere(cluster: ClusterView, volumes: AttachableVolumes) -> frozenset[VolumeId]:
     """Return the CSI volumes that might be attached to any node.
 
     Those are the volumes that no pod uses, and the volumes that several nodes can share.
     """
-    in_use: set[Handle] = set()
+    in_use: set[VolumeId] = set()
     for node in cluster.nodes.values():
         for pod in node.pods:
             for pod_volume in volumes.of(pod):
-                if isinstance(pod_volume, Attachable):
+                if isinstance(pod_volume, AttachableVolume):
                     in_use.add(pod_volume.handle)
     anywhere = set()
     for volume in cluster.snapshot.all(PersistentVolume).values():
@@ -241,20 +241,20 @@ def _attachable_anywhere(cluster: ClusterView, volumes: AttachableVolumes) -> fr
     return frozenset(anywhere)
 
 
-class Limits(Record):
+class VolumeLimitsState(Record):
     """The NodeVolumeLimits filter state for one pod."""
 
-    wanted: tuple[PodVolume, ...]
+    pod_volumes: tuple[PodVolume, ...]
     """The volumes of the pod that is being scheduled."""
     volumes: AttachableVolumes
     """Looks up the volumes of the other pods."""
-    nodes: Mapping[str, CSINode] | None
+    csi_nodes: Mapping[str, CSINode] | None
     """The CSINodes by name; None if the snapshot does not include them."""
     drivers: Mapping[str, CSIDriver] | None
     """The CSIDrivers by name; None if the snapshot does not include them."""
-    attached: Mapping[str, set[Handle]]
+    attached: Mapping[str, set[VolumeId]]
     """The volumes attached to each node according to the VolumeAttachments."""
-    anywhere: frozenset[Handle] | None
+    possibly_attached: frozenset[VolumeId] | None
     """Volumes that might be attached to any node, if the snapshot has no VolumeAttachments.
 
     An example is a volume that no pod uses. None if the snapshot has no PersistentVolumes either.
@@ -262,14 +262,14 @@ class Limits(Record):
 
 
 @dataclass
-class Tally:
+class CountedVolumes:
     """The volumes that count towards the attachment limits of one node.
 
     `known` holds the IDs of the volumes that could be identified. `unknown` has one entry for each
     volume that could not, because the snapshot lacks data.
     """
 
-    known: set[Handle] = field(default_factory=set)
+    known: set[VolumeId] = field(default_factory=set)
     unknown: list[SnapshotLacks] = field(default_factory=list)
 
 
@@ -285,8 +285,8 @@ class NodeVolumeLimits(KubePlugin, ClaimFilter):
         wanted = volumes.of(pod)
         if not wanted:
             return SKIP
-        attached: Mapping[str, set[Handle]] = {}
-        anywhere: frozenset[Handle] | None = frozenset()
+        attached: Mapping[str, set[VolumeId]] = {}
+        anywhere: frozenset[VolumeId] | None = frozenset()
         # From 1.32 on, a volume also counts while it is attached to a node where no pod uses it.
         if self.release.minor >= 32 and snapshot.read(CSINode):
             if snapshot.read(VolumeAttachment):
@@ -296,7 +296,7 @@ class NodeVolumeLimits(KubePlugin, ClaimFilter):
             else:
                 anywhere = None
         return Prepared(
-            Limits(
+            VolumeLimitsState(
                 wanted,
                 volumes,
                 snapshot.all(CSINode) if snapshot.read(CSINode) else None,
@@ -306,18 +306,18 @@ class NodeVolumeLimits(KubePlugin, ClaimFilter):
             )
         )
 
-    def filter(self, state: Limits, node: NodeView) -> Iterator[Cause]:
-        if state.nodes is None:
+    def filter(self, state: VolumeLimitsState, node: NodeView) -> Iterator[Cause]:
+        if state.csi_nodes is None:
             # The limits are unknown, but a missing claim rejects the node in any case.
-            missing = [volume for volume in state.wanted if isinstance(volume, ClaimMissing)]
+            missing = [volume for volume in state.pod_volumes if isinstance(volume, ClaimMissing)]
             if missing:
                 yield UncountableClaim(missing[0].claim)
             else:
                 yield SnapshotLacks("CSINode", f"volume limits of node {node.name}")
             return
-        csi_node = state.nodes.get(node.name)
-        wanted = Tally()
-        for volume in state.wanted:
+        csi_node = state.csi_nodes.get(node.name)
+        wanted = CountedVolumes()
+        for volume in state.pod_volumes:
             if isinstance(volume, ClaimMissing):
                 yield UncountableClaim(volume.claim)
                 return
@@ -331,7 +331,9 @@ class NodeVolumeLimits(KubePlugin, ClaimFilter):
         if limits and not any(cause.outcome > FilterResult.NOT_CHECKED for cause in driver_causes):
             yield from self._over_limit_causes(state, wanted, node, csi_node, limits)
 
-    def _add_to_tally(self, tally: Tally, volume: PodVolume, csi_node: CSINode | None) -> None:
+    def _add_to_tally(
+        self, tally: CountedVolumes, volume: PodVolume, csi_node: CSINode | None
+    ) -> None:
         """Add a volume to `tally` if it counts on the node with this CSINode.
 
         Raises CycleError if the volume makes the real filter fail.
@@ -348,7 +350,7 @@ class NodeVolumeLimits(KubePlugin, ClaimFilter):
         tally.known.add(volume.handle)
 
     def _missing_driver_causes(
-        self, state: Limits, wanted: Tally, csi_node: CSINode | None
+        self, state: VolumeLimitsState, wanted: CountedVolumes, csi_node: CSINode | None
     ) -> Iterator[Cause]:
         """Yield causes for the CSI drivers that the pod needs and the node lacks.
 
@@ -395,8 +397,8 @@ class NodeVolumeLimits(KubePlugin, ClaimFilter):
 
     def _over_limit_causes(
         self,
-        state: Limits,
-        wanted: Tally,
+        state: VolumeLimitsState,
+        wanted: CountedVolumes,
         node: NodeView,
         csi_node: CSINode | None,
         limits: Mapping[str, int],
@@ -406,7 +408,7 @@ class NodeVolumeLimits(KubePlugin, ClaimFilter):
         If no limit is surely exceeded, return what the snapshot lacks to be sure that none is. The
         result is empty if the pod fits.
         """
-        used = Tally()
+        used = CountedVolumes()
         for pod in node.pods:
             for volume in state.volumes.of(pod):
                 self._add_to_tally(used, volume, csi_node)
@@ -429,11 +431,13 @@ class NodeVolumeLimits(KubePlugin, ClaimFilter):
         return causes or list(dict.fromkeys(not_checked))
 
 
-def _count_for_driver(handles: Collection[Handle], driver: str) -> int:
+def _count_for_driver(handles: Collection[VolumeId], driver: str) -> int:
     return sum(name == driver for name, _ in handles)
 
 
-def _missing_data_causes(room: int, driver: str, state: Limits, used: Tally) -> list[SnapshotLacks]:
+def _missing_data_causes(
+    room: int, driver: str, state: VolumeLimitsState, used: CountedVolumes
+) -> list[SnapshotLacks]:
     """Check whether volumes that the snapshot does not show could exceed a node's volume limit.
 
     If so, return causes that name the missing objects, such as VolumeAttachments. `room` is the
@@ -441,9 +445,9 @@ def _missing_data_causes(room: int, driver: str, state: Limits, used: Tally) -> 
     """
     if len(used.unknown) > room:
         return used.unknown
-    if state.anywhere is None:
+    if state.possibly_attached is None:
         return [SnapshotLacks("VolumeAttachment", f"volumes of {driver} that are still attached")]
-    unused = _count_for_driver(state.anywhere - used.known, driver)
+    unused = _count_for_driver(state.possibly_attached - used.known, driver)
     if unused + len(used.unknown) <= room:
         return []
     what = f"up to {unused} volumes of {driver} that no pod uses may be attached"

@@ -59,10 +59,10 @@ class _VolumeLabel(Record):
     """The zones or regions in the label's value. A node must be in one of them."""
 
 
-class VolumePlaces(Record):
+class VolumeZoneState(Record):
     """The zone and region labels of the pod's volumes, or the causes that reject every node."""
 
-    places: tuple[_VolumeLabel, ...] = ()
+    volume_labels: tuple[_VolumeLabel, ...] = ()
     rejects: tuple[Cause, ...] = ()
 
 
@@ -98,19 +98,19 @@ class VolumeZone(KubePlugin, ClaimFilter):
             if isinstance(result, Cause):
                 # The cause is also in the state: if a profile disables the PreFilter, `filter`
                 # must reject every node for it.
-                return Prepared(VolumePlaces(rejects=(result,)), rejects=(result,))
+                return Prepared(VolumeZoneState(rejects=(result,)), rejects=(result,))
             if result is not None:
                 volume_labels.extend(_topology_labels(claim_key, result))
-        return Prepared(VolumePlaces(tuple(volume_labels))) if volume_labels else SKIP
+        return Prepared(VolumeZoneState(tuple(volume_labels))) if volume_labels else SKIP
 
-    def filter(self, state: VolumePlaces, node: NodeView) -> Iterable[Cause]:
+    def filter(self, state: VolumeZoneState, node: NodeView) -> Iterable[Cause]:
         labels = node.labels
         if state.rejects:
             return state.rejects
         if not any(label in labels for label in LABELS):
             return ()  # upstream accepts a node without any zone or region label
         causes = []
-        for label_on_volume in state.places:
+        for label_on_volume in state.volume_labels:
             # A volume's deprecated label is compared with the current one if the node lacks it.
             current_label = REPLACEMENT_LABELS.get(label_on_volume.label, label_on_volume.label)
             node_value = labels.get(label_on_volume.label, labels.get(current_label))
@@ -141,7 +141,7 @@ def _bound_volume(key: str, cluster: ClusterView) -> PersistentVolume | Cause | 
         return ClaimNotFound(key)
     name = claim.spec.volume_name
     if not name:
-        if claim.takes_default and not snapshot.read(StorageClass):
+        if claim.uses_default_class and not snapshot.read(StorageClass):
             return SnapshotLacks.named("StorageClass", "that is the default")
         return _unbound_claim_cause(key, storage_class_name(claim), cluster)
     if not snapshot.read(PersistentVolume):

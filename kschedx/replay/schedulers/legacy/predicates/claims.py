@@ -1,6 +1,6 @@
 """How kube-scheduler 1.11 checks a pod's PersistentVolumeClaims.
 
-Before it looks at any node, it checks that all claims exist (`unusable_claim`). The predicate
+Before it looks at any node, it checks that all claims exist (`find_unusable_claim`). The predicate
 CheckVolumeBinding then requires that each claim has, or can get, a volume that the node can access.
 A `SnapshotLacks` cause means that kschedx has not read the objects that it needs to decide. 1.11
 ignores generic ephemeral volumes.
@@ -23,8 +23,8 @@ from kschedx.model.api.storage import (
     StorageClass,
 )
 from kschedx.model.cluster.claims import (
-    Matches,
-    MatchFinder,
+    MatchingVolumes,
+    VolumeMatcher,
     satisfies_volume_affinity,
     storage_bytes,
     storage_class_name,
@@ -61,7 +61,7 @@ def claims_of(
         yield key, snapshot.get(PersistentVolumeClaim, key)
 
 
-def unusable_claim(pod: PodView, snapshot: Snapshot) -> Cause | None:
+def find_unusable_claim(pod: PodView, snapshot: Snapshot) -> Cause | None:
     """Return a cause for the pod's first claim that is missing or being deleted, or None.
 
     If there is such a claim, the scheduler evaluates no node.
@@ -77,14 +77,14 @@ def unusable_claim(pod: PodView, snapshot: Snapshot) -> Cause | None:
 
 
 @dataclass
-class Claims:
+class ClaimRequirements:
     """A pod's PersistentVolumeClaims, grouped by what they require of a node."""
 
-    everywhere: list[Cause] = field(default_factory=list)
+    problems_on_all_nodes: list[Cause] = field(default_factory=list)
     """Problems with the claims that apply to every node."""
     bound: list[tuple[str, str, tuple[NodeTerm, ...]]] = field(default_factory=list)
     """(claim key, volume name, terms) for each bound claim whose volume has a node affinity."""
-    waiting: list[tuple[PersistentVolumeClaim, Matches]] = field(default_factory=list)
+    waiting: list[tuple[PersistentVolumeClaim, MatchingVolumes]] = field(default_factory=list)
     """WaitForFirstConsumer claims, smallest first, each with the volumes that it could get."""
 
 
@@ -95,40 +95,40 @@ class CheckVolumeBinding(ClaimFilter):
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
         snapshot = cluster.snapshot
-        claims = Claims()
+        claims = ClaimRequirements()
         waiting: list[PersistentVolumeClaim] = []
         for key, claim in claims_of(pod, snapshot):
             if claim is None:
-                continue  # `unusable_claim` reports a missing claim
+                continue  # `find_unusable_claim` reports a missing claim
             if not claim.spec.volume_name:
                 problem = _unbound_claim_problem(key, claim, snapshot)
                 if problem is None:
                     waiting.append(claim)
                 else:
-                    claims.everywhere.append(problem)
+                    claims.problems_on_all_nodes.append(problem)
                 continue
             volume = snapshot.get(PersistentVolume, claim.spec.volume_name)
             if volume is None:
-                claims.everywhere.append(
+                claims.problems_on_all_nodes.append(
                     _missing_volume_cause(key, claim.spec.volume_name, snapshot)
                 )
             elif (terms := volume_node_affinity(volume)) is not None:
                 claims.bound.append((key, volume.name, terms))
         if waiting and not snapshot.read(PersistentVolume):
-            claims.everywhere.append(
+            claims.problems_on_all_nodes.append(
                 SnapshotLacks("PersistentVolume", "volumes for unbound claims")
             )
         elif waiting:
-            finder = MatchFinder(snapshot.all(PersistentVolume).values(), minor=11)
+            finder = VolumeMatcher(snapshot.all(PersistentVolume).values(), minor=11)
             # Upstream lets the smallest claim choose its volume first.
             waiting.sort(key=lambda claim: storage_nano(claim.spec.resources.requests))
             claims.waiting = [(claim, finder.matches(claim)) for claim in waiting]
-        if claims == Claims():  # no claim restricts the choice of node
+        if claims == ClaimRequirements():  # no claim restricts the choice of node
             return SKIP
         return Prepared(claims)
 
-    def filter(self, state: Claims, node: NodeView) -> Iterator[Cause]:
-        yield from state.everywhere
+    def filter(self, state: ClaimRequirements, node: NodeView) -> Iterator[Cause]:
+        yield from state.problems_on_all_nodes
         for key, volume, terms in state.bound:
             if not satisfies_volume_affinity(terms, node.labels):
                 yield VolumeOutOfReach.from_node(key, volume, terms, node.labels)
@@ -146,7 +146,7 @@ def _unbound_claim_problem(
 ) -> Cause | None:
     """Return why an unbound claim blocks its pod, or None for a WaitForFirstConsumer claim."""
     class_name = storage_class_name(claim)
-    if not snapshot.read(StorageClass) and (class_name or claim.takes_default):
+    if not snapshot.read(StorageClass) and (class_name or claim.uses_default_class):
         return SnapshotLacks.named("StorageClass", class_name or "that is the default")
     storage_class = snapshot.get(StorageClass, class_name) if class_name else None
     if storage_class is not None and storage_class.volume_binding_mode is None:
@@ -163,7 +163,7 @@ def _missing_volume_cause(key: str, volume: str, snapshot: Snapshot) -> Cause:
     return SnapshotLacks.named("PersistentVolume", volume)
 
 
-def _no_volume_cause(claim: PersistentVolumeClaim, matches: Matches) -> NoVolumeToBind:
+def _no_volume_cause(claim: PersistentVolumeClaim, matches: MatchingVolumes) -> NoVolumeToBind:
     return NoVolumeToBind(
         f"{claim.namespace}/{claim.name}",
         storage_class_name(claim),

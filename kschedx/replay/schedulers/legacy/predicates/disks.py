@@ -45,7 +45,7 @@ class NoDiskConflict(NodeFilter):
 LABELS: Final = (BETA_ZONE, BETA_REGION)
 """The zone and region labels of 1.11, which knows only the beta ones."""
 
-Place = tuple[str, str, str, tuple[str, ...]]
+ZoneRequirement = tuple[str, str, str, tuple[str, ...]]
 """A volume's zone or region label, as (claim, volume, label, values allowed on the node)."""
 
 
@@ -55,7 +55,7 @@ class NoVolumeZoneConflict(ClaimFilter):
     name: ClassVar[str] = "NoVolumeZoneConflict"
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
-        requirements: list[Place] = []
+        requirements: list[ZoneRequirement] = []
         for claim_key, claim in claims_of(pod, cluster.snapshot):
             volume_name = claim.spec.volume_name if claim is not None else ""
             volume = cluster.snapshot.get(PersistentVolume, volume_name)
@@ -69,7 +69,7 @@ class NoVolumeZoneConflict(ClaimFilter):
                     requirements.append((claim_key, volume.name, label, tuple(sorted(zones))))
         return Prepared(requirements, skip=not requirements)
 
-    def filter(self, state: Sequence[Place], node: NodeView) -> Iterator[Cause]:
+    def filter(self, state: Sequence[ZoneRequirement], node: NodeView) -> Iterator[Cause]:
         # Upstream accepts every volume on a node that has neither a zone nor a region.
         if not any(label in node.labels for label in LABELS):
             return
@@ -86,7 +86,7 @@ class CountedVolume(NamedTuple):
     """The name of the disk, or the key of the claim if its volume is unknown."""
     by_claim: bool
     """Whether `name` is the key of a claim, and not the name of a disk."""
-    unread: str = ""
+    unread_kind: str = ""
     """The kind of object that is needed to identify the volume but is not in the snapshot.
 
     It is "PersistentVolumeClaim" or "PersistentVolume", or empty if nothing is missing.
@@ -114,7 +114,7 @@ class MaxVolumeCount(ClaimFilter):
         self.name = f"Max{kind}VolumeCount"  # type: ignore[misc]  # one class for three rules
         self.kind = kind
         self.limit = limit
-        self.disk = disk
+        self.disk_name_of = disk
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
         volumes = frozenset(self._volumes_of((pod,), cluster.snapshot))
@@ -128,7 +128,7 @@ class MaxVolumeCount(ClaimFilter):
             return
         # Volumes that the snapshot cannot identify may be of another kind. If the limit is exceeded
         # only because of them, the result is unknown.
-        unread = sorted(volume.unread for volume in attached | new if volume.unread)
+        unread = sorted(volume.unread_kind for volume in attached | new if volume.unread_kind)
         if total - len(unread) <= self.limit:
             yield SnapshotLacks(unread[0], f"the {self.kind} volumes on the node")
         else:
@@ -138,7 +138,7 @@ class MaxVolumeCount(ClaimFilter):
         """Yield the volumes of these pods that count towards this predicate's limit."""
         for pod in pods:
             for volume in pod.pod.spec.volumes:
-                disk = self.disk(volume)
+                disk = self.disk_name_of(volume)
                 if disk is not None:
                     yield CountedVolume(disk, by_claim=False)
                 elif volume.persistent_volume_claim is not None:
@@ -155,7 +155,7 @@ class MaxVolumeCount(ClaimFilter):
         volume_name = claim.spec.volume_name if claim is not None else ""
         volume = snapshot.get(PersistentVolume, volume_name) if volume_name else None
         if volume is not None:
-            disk = self.disk(volume.spec)
+            disk = self.disk_name_of(volume.spec)
             if disk is not None:
                 yield CountedVolume(disk, by_claim=False)
             return
@@ -164,7 +164,7 @@ class MaxVolumeCount(ClaimFilter):
             unread = PersistentVolumeClaim.__name__
         elif volume_name and not snapshot.read(PersistentVolume):
             unread = PersistentVolume.__name__
-        yield CountedVolume(key, by_claim=True, unread=unread)
+        yield CountedVolume(key, by_claim=True, unread_kind=unread)
 
 
 def _ebs_disk_name(volume: Volume | PersistentVolumeSpec) -> str | None:

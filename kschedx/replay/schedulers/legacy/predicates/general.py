@@ -13,7 +13,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, ClassVar, Final
 
 from kschedx.model.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, PODS
-from kschedx.model.cluster.accounting import is_extended
+from kschedx.model.cluster.accounting import is_extended_resource
 from kschedx.model.cluster.host_ports import HostPort
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.placement import RequiredNodeAffinity
@@ -23,7 +23,7 @@ from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.placement import OtherNodeNamed
 from kschedx.replay.engine.causes.room import InsufficientResource, TooManyPods
 from kschedx.replay.engine.plugin import NodeFilter, Prepared
-from kschedx.replay.schedulers.shared.filters import mismatch, ports_in_use
+from kschedx.replay.schedulers.shared.filters import node_affinity_mismatch, ports_in_use
 
 
 class HostName(NodeFilter):
@@ -63,10 +63,10 @@ class MatchNodeSelector(NodeFilter):
         return Prepared(required, skip=not required.labels and required.terms is None)
 
     def filter(self, state: RequiredNodeAffinity, node: NodeView) -> Iterator[Cause]:
-        return mismatch(state, node)
+        return node_affinity_mismatch(state, node)
 
 
-ALWAYS: Final = (CPU, MEMORY, EPHEMERAL_STORAGE)
+ALWAYS_CHECKED_RESOURCES: Final = (CPU, MEMORY, EPHEMERAL_STORAGE)
 """Resources that are checked even if the pod requests only other resources.
 
 For example, memory is checked for a pod that requests only cpu.
@@ -86,11 +86,15 @@ class PodFitsResources(NodeFilter):
         """Prepare the amounts that a node must have free, by resource name."""
         requests = pod.spec_requests
         # "Scalar" is upstream's word for the other resources, such as GPUs and huge pages.
-        scalars = sorted(name for name in requests if name not in ALWAYS)
+        scalars = sorted(name for name in requests if name not in ALWAYS_CHECKED_RESOURCES)
         if not scalars and not any(requests.values()):
             return Prepared({})  # a pod without requests needs only a free pod slot
-        checked = [name for name in scalars if not (name in self.ignored and is_extended(name))]
-        return Prepared({name: requests.get(name, 0) for name in (*ALWAYS, *checked)})
+        checked = [
+            name for name in scalars if not (name in self.ignored and is_extended_resource(name))
+        ]
+        return Prepared(
+            {name: requests.get(name, 0) for name in (*ALWAYS_CHECKED_RESOURCES, *checked)}
+        )
 
     def filter(self, state: Mapping[str, int], node: NodeView) -> Iterator[Cause]:
         allocatable = node.allocatable

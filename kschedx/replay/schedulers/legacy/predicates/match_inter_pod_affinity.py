@@ -26,12 +26,12 @@ from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.neighbours import (
     AffinityLabelMissing,
-    NoPodToBeNear,
-    PodToBeApartFrom,
+    PodAffinityNotMet,
+    PodAntiAffinityConflict,
     RepelledByPod,
 )
 from kschedx.replay.engine.plugin import SKIP, FilterPlugin, Prepared, Reads
-from kschedx.replay.schedulers.shared.pair_counts import Match, PairCounts, conflicts
+from kschedx.replay.schedulers.shared.pair_counts import Match, PairCounts, anti_affinity_conflicts
 
 
 def namespaces_of(term: AffinityTerm, owner_namespace: str) -> frozenset[str]:
@@ -39,7 +39,7 @@ def namespaces_of(term: AffinityTerm, owner_namespace: str) -> frozenset[str]:
     return term.namespaces or frozenset((owner_namespace,))
 
 
-def selects(term: AffinityTerm, owner_namespace: str, pod: PodView) -> bool:
+def term_selects_pod(term: AffinityTerm, owner_namespace: str, pod: PodView) -> bool:
     """Return whether an affinity term of a pod in `owner_namespace` selects `pod`.
 
     A namespaceSelector is ignored, because 1.11 does not know that field.
@@ -68,7 +68,7 @@ class MatchingPods(Record):
 
     A domain here combines the topology keys of all terms, such as zone and hostname.
     """
-    any: bool
+    exists_anywhere: bool
     """Whether a matching pod runs anywhere in the cluster.
 
     Pods that a preemption dry run has removed still count.
@@ -77,7 +77,7 @@ class MatchingPods(Record):
     @classmethod
     def of(cls, pod: PodView, terms: tuple[AffinityTerm, ...], cluster: ClusterView) -> Self:
         """Find and count the cluster's pods that match all of these terms of `pod`."""
-        empty = cls(pod, terms, PairCounts({}, ()), any=False)
+        empty = cls(pod, terms, PairCounts({}, ()), exists_anywhere=False)
         if not terms:
             return empty
         matching: list[tuple[PodView, NodeView]] = []
@@ -85,16 +85,16 @@ class MatchingPods(Record):
         for namespace in sorted(namespaces_of(terms[0], pod.namespace)):
             for node_name, pods in cluster.pods_in_namespace(namespace).items():
                 for other in pods:
-                    if empty.match(other):
+                    if empty.all_terms_select(other):
                         matching.append((other, cluster.nodes[node_name]))
         counts = PairCounts.of(
             match for other, node in matching for match in empty.matches_on((other,), node)
         )
-        return replace(empty, counts=counts, any=bool(matching))
+        return replace(empty, counts=counts, exists_anywhere=bool(matching))
 
-    def match(self, other: PodView) -> bool:
+    def all_terms_select(self, other: PodView) -> bool:
         """Return whether all the terms select the pod `other`."""
-        return all(selects(term, self.pod.namespace, other) for term in self.terms)
+        return all(term_selects_pod(term, self.pod.namespace, other) for term in self.terms)
 
     def matches_on(self, pods: Iterable[PodView], node: NodeView) -> list[Match[Keys]]:
         """Return a Match for each of the pods that matches all the terms.
@@ -102,12 +102,12 @@ class MatchingPods(Record):
         The pods are taken to run on `node`. The list is empty if the node lacks a label for one of
         the topology keys.
         """
-        domain = self.domain(node.labels)
+        domain = self.domain_of(node.labels)
         if not self.terms or domain is None:
             return []
-        return [Match(domain, pod.key, self.terms[0]) for pod in pods if self.match(pod)]
+        return [Match(domain, pod.key, self.terms[0]) for pod in pods if self.all_terms_select(pod)]
 
-    def domain(self, labels: Labels) -> tuple[Keys, Keys] | None:
+    def domain_of(self, labels: Labels) -> tuple[Keys, Keys] | None:
         """Return the topology domain of a node with these labels, as (keys, values).
 
         The keys are the topology keys of the affinity terms. Returns None if the node lacks one of
@@ -132,11 +132,15 @@ class MatchingPods(Record):
         counts = self.counts.with_changes(
             self.matches_on(arrived, node), self.matches_on(removed, node)
         )
-        return replace(self, counts=counts, any=self.any or any(map(self.match, arrived)))
+        return replace(
+            self,
+            counts=counts,
+            exists_anywhere=self.exists_anywhere or any(map(self.all_terms_select, arrived)),
+        )
 
-    def on(self, labels: Labels) -> Match[Keys] | None:
+    def match_in_domain_of(self, labels: Labels) -> Match[Keys] | None:
         """Return a matching pod in the topology domain of the node with these labels, or None."""
-        domain = self.domain(labels)
+        domain = self.domain_of(labels)
         if domain is None or self.counts.count(domain) <= 0:
             return None
         return self.counts.example(domain)
@@ -203,7 +207,9 @@ class MatchInterPodAffinity(FilterPlugin):
         )
 
     def filter(self, state: Neighbours, node: NodeView) -> Iterator[Cause]:
-        repelled = conflicts(RepelledByPod, state.repelling, state.repelling.keys, node.labels)
+        repelled = anti_affinity_conflicts(
+            RepelledByPod, state.repelling, state.repelling.keys, node.labels
+        )
         # Upstream checks in this order, and reports only the first check that fails.
         for check in (
             repelled,
@@ -244,7 +250,7 @@ class MatchInterPodAffinity(FilterPlugin):
 def _anti_affinity_terms_against(owner: PodView, pod: PodView) -> tuple[AffinityTerm, ...]:
     """Return the required anti-affinity terms of `owner` that select `pod`."""
     terms = owner.affinity.required_anti
-    return tuple(term for term in terms if selects(term, owner.namespace, pod))
+    return tuple(term for term in terms if term_selects_pod(term, owner.namespace, pod))
 
 
 def _anti_affinity_matches(
@@ -264,9 +270,9 @@ def _anti_affinity_matches(
 
 def _check_affinity(near: MatchingPods, node: NodeView) -> Iterator[Cause]:
     """Yield the reasons why the node does not satisfy the new pod's required affinity."""
-    if not near.terms or near.on(node.labels) is not None:
+    if not near.terms or near.match_in_domain_of(node.labels) is not None:
         return
-    if not near.any and near.match(near.pod):
+    if not near.exists_anywhere and near.all_terms_select(near.pod):
         return  # The first pod of a group that wants to be together can start anywhere.
     for term in near.terms:
         selector = str(term.selector)
@@ -276,17 +282,24 @@ def _check_affinity(near: MatchingPods, node: NodeView) -> Iterator[Cause]:
         else:
             names = sorted(namespaces_of(term, near.pod.namespace))
             namespaces = f"{inflect(len(names), 'namespace', 'namespaces')} {', '.join(names)}"
-            yield NoPodToBeNear(
-                term.topology_key, domain, selector, namespaces, len(near.terms), near.any
+            yield PodAffinityNotMet(
+                term.topology_key,
+                domain,
+                selector,
+                namespaces,
+                len(near.terms),
+                near.exists_anywhere,
             )
 
 
 def _check_anti_affinity(apart: MatchingPods, node: NodeView) -> Iterator[Cause]:
     """Yield the reasons why the node violates the new pod's required anti-affinity."""
-    match = apart.on(node.labels) if apart.terms else None
+    match = apart.match_in_domain_of(node.labels) if apart.terms else None
     if match is None:
         return
     count = apart.counts.count(match.pair)
     _, label_values = match.pair
     for term, domain in zip(apart.terms, label_values, strict=True):
-        yield PodToBeApartFrom(term.topology_key, domain, str(term.selector), match.pod, count)
+        yield PodAntiAffinityConflict(
+            term.topology_key, domain, str(term.selector), match.pod, count
+        )

@@ -25,7 +25,7 @@ from kschedx.replay.engine.causes.legacy import LabelNotAsInPolicy, UnhealthyNod
 from kschedx.replay.engine.causes.placement import NodeCordoned, UntoleratedTaint
 from kschedx.replay.engine.plugin import SKIP, NodeFilter, Prepared
 
-REQUIRED: Final = {"Ready": "True", "OutOfDisk": "False", "NetworkUnavailable": "False"}
+REQUIRED_CONDITIONS: Final = {"Ready": "True", "OutOfDisk": "False", "NetworkUnavailable": "False"}
 """The status that each of these conditions must have. A node may also lack the condition."""
 
 
@@ -39,7 +39,10 @@ class CheckNodeCondition(NodeFilter):
 
     def filter(self, state: Any, node: NodeView) -> Iterator[Cause]:
         for condition in node.node.status.conditions:
-            if condition.type in REQUIRED and condition.status != REQUIRED[condition.type]:
+            if (
+                condition.type in REQUIRED_CONDITIONS
+                and condition.status != REQUIRED_CONDITIONS[condition.type]
+            ):
                 yield UnhealthyNode(condition.type, condition.status)
         if node.node.spec.unschedulable:
             yield NodeCordoned()

@@ -26,7 +26,7 @@ from kschedx.replay.engine.plugin import FilterPlugin, Prepared
 class ServicePods(Record):
     """The inputs from which CheckServiceAffinity derives the labels that a node must have."""
 
-    selected: Mapping[str, str]
+    from_node_selector: Mapping[str, str]
     """The entries of the pod's nodeSelector, limited to the label keys named in the Policy."""
     partners: Sequence[tuple[PodView, NodeView]]
     """The pods in the pending pod's namespace that have all of its labels, each with its node.
@@ -61,7 +61,7 @@ class ServiceAffinity(Record, FilterPlugin):
 
     def filter(self, state: ServicePods, node: NodeView) -> Iterator[Cause]:
         """Yield a cause if the node's labels differ from those that the Service's pods share."""
-        required = dict(state.selected)
+        required = dict(state.from_node_selector)
         partner_key = ""
         for partner, host in state.partners:
             # While preemption is tried, `node` lacks the victims. They no longer count as partners.

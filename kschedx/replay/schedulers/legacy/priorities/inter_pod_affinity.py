@@ -20,7 +20,7 @@ from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.schedulers.legacy.predicates.match_inter_pod_affinity import namespaces_of
 from kschedx.replay.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
 
-Domains = Mapping[str, Mapping[str, int]]
+DomainWeights = Mapping[str, Mapping[str, int]]
 """The summed weights of the matching affinity terms, by topology key and label value."""
 
 DEFAULT_HARD_WEIGHT: Final = 1
@@ -35,7 +35,7 @@ class InterPodAffinity(Record, PriorityFunction):
 
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
-    ) -> Domains:
+    ) -> DomainWeights:
         domains: dict[str, dict[str, int]] = {}
         for node, topology_key, weight in self._matches(pod, cluster):
             if topology_key in node.labels:
@@ -79,12 +79,12 @@ class InterPodAffinity(Record, PriorityFunction):
         yield from ((term, self.hard_weight) for term in terms.required)
         yield from _weighted_terms(terms)
 
-    def score(self, state: Domains, node: NodeView) -> int:
+    def score(self, state: DomainWeights, node: NodeView) -> int:
         return sum(
             weights.get(node.labels[key], 0) for key, weights in state.items() if key in node.labels
         )
 
-    def normalize(self, state: Domains, scores: Mapping[str, int]) -> Mapping[str, int]:
+    def normalize(self, state: DomainWeights, scores: Mapping[str, int]) -> Mapping[str, int]:
         """Scale the scores to the range 0 to 10 with upstream's floating point arithmetic.
 
         The lowest raw score becomes 0 and the highest becomes 10. If all raw scores are positive, 0

@@ -17,7 +17,7 @@ from typing import Any, ClassVar, Final
 
 from kschedx.base.record import Record
 from kschedx.model.api.label_syntax import go_quote, label_value_error
-from kschedx.model.api.node import PREFER_NO_SCHEDULE, reported_name, short_name
+from kschedx.model.api.node import PREFER_NO_SCHEDULE, normalize_image_name, shorten_image_digest
 from kschedx.model.api.numbers import parse_integer
 from kschedx.model.api.pod import Toleration
 from kschedx.model.api.selectors import (
@@ -57,14 +57,16 @@ class ImageLocality(PriorityFunction):
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
     ) -> Sequence[str]:
-        return [reported_name(container.image) for container in pod.pod.spec.containers]
+        return [normalize_image_name(container.image) for container in pod.pod.spec.containers]
 
     def score(self, state: Sequence[str], node: NodeView) -> int:
         sizes = {
             name: image.size_bytes for image in node.node.status.images for name in image.names
         }
         # A large snapshot may list an image under a name with a shortened digest.
-        bytes_on_node = sum(sizes.get(name, sizes.get(short_name(name), 0)) for name in state)
+        bytes_on_node = sum(
+            sizes.get(name, sizes.get(shorten_image_digest(name), 0)) for name in state
+        )
         if bytes_on_node < _MIN_IMAGE_BYTES:
             return 0
         if bytes_on_node >= _MAX_IMAGE_BYTES:
@@ -132,8 +134,8 @@ class NodeLabel(Record, PriorityFunction):
         return MAX_PRIORITY if (self.label in node.labels) is self.presence else 0
 
 
-ANNOTATION: Final = "scheduler.alpha.kubernetes.io/preferAvoidPods"
-Signature = tuple[str, str] | tuple[()]
+PREFER_AVOID_PODS_ANNOTATION: Final = "scheduler.alpha.kubernetes.io/preferAvoidPods"
+OwnerSignature = tuple[str, str] | tuple[()]
 """The kind and UID of the pod's ReplicaSet or ReplicationController; else empty."""
 
 _AVOIDABLE_OWNER_KINDS: Final = ("ReplicationController", "ReplicaSet")
@@ -147,14 +149,14 @@ class NodePreferAvoidPods(PriorityFunction):
 
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
-    ) -> Signature:
+    ) -> OwnerSignature:
         owner = pod.pod.metadata.controller
         if owner is None or owner.kind not in _AVOIDABLE_OWNER_KINDS:
             return ()
         return (owner.kind, owner.uid)
 
-    def score(self, state: Signature, node: NodeView) -> int:
-        annotation = node.node.metadata.annotations.get(ANNOTATION)
+    def score(self, state: OwnerSignature, node: NodeView) -> int:
+        annotation = node.node.metadata.annotations.get(PREFER_AVOID_PODS_ANNOTATION)
         if state and annotation and state in _avoided_controllers(annotation):
             return 0
         return MAX_PRIORITY

@@ -32,7 +32,7 @@ class ResourceAllocation(NamedTuple):
     capacity: int
 
     @property
-    def over(self) -> bool:
+    def is_over_capacity(self) -> bool:
         """Whether the node has none of the resource, or less than is requested."""
         return self.capacity == 0 or self.requested > self.capacity
 
@@ -44,7 +44,7 @@ class ResourceAllocationPriority(PriorityFunction):
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
     ) -> tuple[int, int]:
         """Return the pod's non-zero requests as (cpu, memory). `score` receives them as `state`."""
-        return pod.nonzero
+        return pod.scoring_requests
 
     def score(self, state: tuple[int, int], node: NodeView) -> int:
         pod_cpu, pod_memory = state
@@ -69,7 +69,7 @@ class LeastRequested(ResourceAllocationPriority):
 
     def rate_resource(self, usage: ResourceAllocation) -> int:
         free = usage.capacity - usage.requested
-        return 0 if usage.over else free * MAX_PRIORITY // usage.capacity
+        return 0 if usage.is_over_capacity else free * MAX_PRIORITY // usage.capacity
 
 
 class MostRequested(ResourceAllocationPriority):
@@ -78,7 +78,7 @@ class MostRequested(ResourceAllocationPriority):
     name: ClassVar[str] = "MostRequestedPriority"
 
     def rate_resource(self, usage: ResourceAllocation) -> int:
-        return 0 if usage.over else usage.requested * MAX_PRIORITY // usage.capacity
+        return 0 if usage.is_over_capacity else usage.requested * MAX_PRIORITY // usage.capacity
 
 
 class BalancedResourceAllocation(ResourceAllocationPriority):
@@ -107,8 +107,8 @@ class RequestedToCapacityRatio(Record, ResourceAllocationPriority):
     shape: UtilizationShape = _FREE_IS_BEST
 
     def rate_resource(self, usage: ResourceAllocation) -> int:
-        if usage.over:
-            return self.shape.at(MAX_UTILIZATION)
+        if usage.is_over_capacity:
+            return self.shape.score_at(MAX_UTILIZATION)
         # Upstream rounds the free percentage down, so the utilization is rounded up.
         free_percent = (usage.capacity - usage.requested) * MAX_UTILIZATION // usage.capacity
-        return self.shape.at(MAX_UTILIZATION - free_percent)
+        return self.shape.score_at(MAX_UTILIZATION - free_percent)

@@ -16,7 +16,13 @@ from collections.abc import Hashable, Iterator, Mapping, Sequence
 from typing import ClassVar, Final
 
 from kschedx.base.record import Record
-from kschedx.model.api.selectors import NOTHING, Selector, SelectorError, from_labels, parse
+from kschedx.model.api.selectors import (
+    NOTHING,
+    Selector,
+    SelectorError,
+    from_labels,
+    parse_label_selector,
+)
 from kschedx.model.api.workloads.replicaset import ReplicaSet, ReplicationController
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.cluster.node_view import NodeView
@@ -115,7 +121,7 @@ def _selector_of(controller: _Controller) -> Selector:
     if isinstance(controller, ReplicationController):
         return from_labels(controller.spec.selector)
     try:
-        return parse(controller.spec.selector)
+        return parse_label_selector(controller.spec.selector)
     except SelectorError:
         return NOTHING
 

@@ -11,7 +11,7 @@ Differences: network topologies and sub-jobs are not modelled.
 
 from kschedx.replay.schedulers.volcano.agenda import Agenda
 from kschedx.replay.schedulers.volcano.heap import Heap
-from kschedx.replay.schedulers.volcano.jobs import READY, JobInfo, Task, TaskStatus
+from kschedx.replay.schedulers.volcano.jobs import READY_STATUSES, JobInfo, Task, TaskStatus
 from kschedx.replay.schedulers.volcano.nodes import NodeInfo
 from kschedx.replay.schedulers.volcano.placing import (
     NodeSearch,
@@ -56,7 +56,7 @@ def _build_agenda(session: Session) -> Agenda:
         # Without the enqueue action, nothing else would ever admit the job.
         if job.not_enqueued and "enqueue" not in session.configuration.actions:
             job.phase = "Inqueue"
-        if session.skips(job):
+        if session.skips_job(job):
             continue
         # Tasks without requests are left to the backfill action. A task that has only Volcano's own
         # gate is included, because Volcano removes that gate once the queue has room for the task.
@@ -86,14 +86,14 @@ def _allocate_tasks(session: Session, job: JobInfo, tasks: Heap[Task]) -> Statem
         task = tasks.pop()
         cause = session.allocatable(queue, task)
         if cause is not None:
-            session.held_back[task.uid] = cause
+            session.queue_refusals[task.uid] = cause
             continue
         if task.gated:
             continue
         # Volcano assumes that a task fits no node if another task of its role has found none.
         if task.role and any(job.tasks[uid].role == task.role for uid in errors):
             errors[task.uid] = FitErrors(
-                head=f"Task {task.view.name} with role spec {task.role} "
+                custom_prefix=f"Task {task.view.name} with role spec {task.role} "
                 "has already predicated failed, skip"
             )
             continue
@@ -117,9 +117,9 @@ def _try_task(
     """Place the task on a node, or return why it fits none. Its nominated node is tried first."""
     rejection = session.pre_predicate(task)
     if rejection is not None:
-        return FitErrors.everywhere(session.nodes, rejection)
+        return FitErrors.on_all_nodes(session.nodes, rejection)
     nominated = session.nodes.get(task.view.pod.status.nominated_node_name)
-    if nominated is not None and not nominated.lacks(task.request):
+    if nominated is not None and not nominated.lacking_resources(task.request):
         fitting_nodes, _ = search.find_nodes(task, [nominated])
         if fitting_nodes:
             _place_on_best_node(session, statement, task, fitting_nodes)
@@ -162,7 +162,7 @@ def _can_still_start(job: JobInfo, errors: dict[str, FitErrors]) -> bool:
     if job.min_available >= len(job.tasks):
         return False
     failed_roles = {job.tasks[uid].role for uid in errors}
-    if job.min_available < job.role_total:
+    if job.min_available < job.role_minimum_sum:
         # Volcano ignores the roles' minimums if their sum exceeds the job's minimum.
         still_possible = sum(task.role not in failed_roles for task in job.pending())
         return job.ready_count + still_possible >= job.min_available
@@ -170,10 +170,10 @@ def _can_still_start(job: JobInfo, errors: dict[str, FitErrors]) -> bool:
         ready_count = sum(
             task.role == role and _counts_as_ready(task) for task in job.tasks.values()
         )
-        if ready_count < job.role_min.get(role, 0):
+        if ready_count < job.role_minimums.get(role, 0):
             return False
     return True
 
 
 def _counts_as_ready(task: Task) -> bool:
-    return task.status in READY or (task.status is TaskStatus.PENDING and task.best_effort)
+    return task.status in READY_STATUSES or (task.status is TaskStatus.PENDING and task.best_effort)

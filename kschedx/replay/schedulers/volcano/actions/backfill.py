@@ -15,7 +15,7 @@ from kschedx.replay.schedulers.volcano.agenda import Agenda
 from kschedx.replay.schedulers.volcano.jobs import Task, TaskStatus
 from kschedx.replay.schedulers.volcano.placing import NodeSearch, best_node
 from kschedx.replay.schedulers.volcano.session import Session
-from kschedx.replay.schedulers.volcano.statement import bind, release, set_status
+from kschedx.replay.schedulers.volcano.statement import bind, set_status, unassign
 from kschedx.replay.schedulers.volcano.wording import FitErrors
 
 
@@ -33,7 +33,7 @@ def backfill(session: Session) -> None:
         errors = session.fit_errors.setdefault(job.key, {})
         rejection = session.pre_predicate(task)
         if rejection is not None:
-            errors[task.uid] = FitErrors.everywhere(session.nodes, rejection)
+            errors[task.uid] = FitErrors.on_all_nodes(session.nodes, rejection)
             continue
         nodes, traces = search.find_nodes(task, list(session.nodes.values()))
         if not nodes:
@@ -44,7 +44,7 @@ def backfill(session: Session) -> None:
             raise CycleError("the real scheduler crashes: backfill finds no best node")
         set_status(session, task, TaskStatus.ALLOCATED, node.name)
         if not session.notify_allocated(task):  # a plugin has failed, so undo the placement
-            release(session, task)
+            unassign(session, task)
             continue
         if session.job_ready(job):
             for allocated_task in list(job.by_status[TaskStatus.ALLOCATED].values()):
@@ -55,14 +55,14 @@ def _tasks_to_backfill(session: Session) -> Iterator[Task]:
     """Yield the tasks without requests that need a node, ordered by queue, job and task."""
     agenda = Agenda(session)
     for job in session.jobs.values():
-        if session.skips(job):
+        if session.skips_job(job):
             continue
         waiting = [task for task in job.pending() if task.best_effort and not task.gated]
         # An earlier action may have "pipelined" such a task, so that it waits for room on a node.
         # Backfill drops that reservation and places the task anew.
         for task in list(job.by_status[TaskStatus.PIPELINED].values()):
             if task.best_effort:
-                release(session, task)
+                unassign(session, task)
                 waiting.append(task)
         if waiting:
             agenda.add_tasks(job, waiting)

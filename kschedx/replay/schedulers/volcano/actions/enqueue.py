@@ -30,5 +30,5 @@ def enqueue(session: Session) -> None:
             session.job_enqueued(job)
             job.phase = "Inqueue"
         else:
-            session.refused[job.key] = refusal
+            session.enqueue_refusals[job.key] = refusal
         agenda.queues.push(queue)

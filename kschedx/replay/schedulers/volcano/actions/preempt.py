@@ -25,19 +25,19 @@ from kschedx.replay.schedulers.kube.preemption import CRITERIA
 from kschedx.replay.schedulers.volcano.agenda import Agenda
 from kschedx.replay.schedulers.volcano.configuration import Arguments
 from kschedx.replay.schedulers.volcano.heap import Heap
-from kschedx.replay.schedulers.volcano.jobs import EVICTABLE, JobInfo, Task, TaskStatus
+from kschedx.replay.schedulers.volcano.jobs import EVICTABLE_STATUSES, JobInfo, Task, TaskStatus
 from kschedx.replay.schedulers.volcano.nodes import NodeInfo
 from kschedx.replay.schedulers.volcano.placing import (
     NodeSearch,
-    by_score,
     filter_for_eviction,
     fits_future_idle,
-    unresolvable,
+    is_unresolvable,
+    nodes_sorted_by_score,
 )
 from kschedx.replay.schedulers.volcano.session import Session
 from kschedx.replay.schedulers.volcano.statement import Statement
 
-REASON: Final = "preempt"
+ACTION_NAME: Final = "preempt"
 """The name of this action, which is also the reason recorded for its evictions."""
 
 
@@ -47,7 +47,7 @@ def preempt(session: Session) -> None:
     A task that evicts others only reserves the freed resources (it is "pipelined"). It is bound
     later, after its victims have terminated.
     """
-    agenda = Agenda.of_starving(session)
+    agenda = Agenda.of_starving_jobs(session)
     starving = [session.jobs[key] for key in agenda.tasks]
     search = NodeSearch(session, filter_for_eviction)
     while agenda.queues:
@@ -72,7 +72,7 @@ def _preempt_other_jobs(
 
 def _preempt_within_job(session: Session, search: NodeSearch, job: JobInfo) -> None:
     """Let the job's pending tasks evict other tasks of the same job, until one of them fails to."""
-    tasks = Heap(session.task_before, job.ungated())
+    tasks = Heap(session.task_before, job.ungated_pending())
     while tasks:
         statement = Statement(session)
         if not _preempt_for_task(session, search, statement, tasks.pop(), within_job=True):
@@ -92,7 +92,7 @@ def may_evict(preemptor: Task, victim: Task, *, within_job: bool) -> bool:
     if (
         victim_job is None
         or preemptor_job is None
-        or victim.status not in EVICTABLE
+        or victim.status not in EVICTABLE_STATUSES
         or not victim.preemptable
     ):
         return False
@@ -125,10 +125,10 @@ def _preempt_for_task(
         ]
         return session.victims("preemptable", task, candidates)
 
-    arguments = session.configuration.arguments_of(REASON)
+    arguments = session.configuration.arguments_of(ACTION_NAME)
     if arguments.boolean("enableTopologyAwarePreemption", default=False):
         return _preempt_by_dry_run(statement, task, nodes, allowed_victims)
-    for node in by_score(session, task, nodes, _candidate_node_test(session, task)):
+    for node in nodes_sorted_by_score(session, task, nodes, _candidate_node_test(session, task)):
         if _preempt_on_node(session, statement, task, node, allowed_victims(node)):
             return True
     return False
@@ -143,7 +143,7 @@ def _candidate_node_test(session: Session, task: Task) -> Callable[[NodeInfo], b
     """
     queue = task.job.queue if task.job is not None else ""
     # The function serves as its own cache key.
-    queues_by_node = session.cache.of_each_node(_queues_on, _queues_on)
+    queues_by_node = session.cache.results_by_node(_queues_on, _queues_on)
     if session.allocatable(session.queues[queue], task) is not None:
         return lambda node: queue in queues_by_node[node.name]
     fits_by_node = fits_future_idle(session, task)
@@ -154,7 +154,9 @@ def _queues_on(node: NodeInfo) -> frozenset[str]:
     """Return the names of the queues that have bound or running pods on the node."""
     tasks = node.tasks.values()
     return frozenset(
-        task.job.queue for task in tasks if task.job is not None and task.status in EVICTABLE
+        task.job.queue
+        for task in tasks
+        if task.job is not None and task.status in EVICTABLE_STATUSES
     )
 
 
@@ -165,7 +167,7 @@ def _preempt_on_node(
 
     On success, add the steps to `statement` and return True. Otherwise, undo them.
     """
-    if not victims and node.lacks(task.request):
+    if not victims and node.lacking_resources(task.request):
         return False
     if not node.fits_without(task.request, victims):
         return False
@@ -175,7 +177,7 @@ def _preempt_on_node(
         return (
             task.job is not None
             and session.allocatable(session.queues[task.job.queue], task) is None
-            and not node.lacks(task.request)
+            and not node.lacking_resources(task.request)
             and not session.predicate(task, node)
         )
 
@@ -186,7 +188,7 @@ def _preempt_on_node(
     task_fits = fits()
     while remaining_victims and not task_fits:
         victim = remaining_victims.pop()
-        trial.evict(victim, REASON, task)
+        trial.evict(victim, ACTION_NAME, task)
         freed_resources = freed_resources or not victim.request.empty
         task_fits = fits()
     if not task_fits or not trial.pipeline(task, node, evicted=freed_resources):
@@ -207,7 +209,7 @@ def _waits_for_nominated_node(session: Session, task: Task) -> bool:
     verdicts = session.predicate(task, node)
     if not verdicts:  # the node passes the filters already
         return True
-    if unresolvable(verdicts):  # the node will not pass them even after its victims are gone
+    if is_unresolvable(verdicts):  # the node will not pass them even after its victims are gone
         return False
     return any(_is_terminating_victim(task, other) for other in node.tasks.values())
 
@@ -236,7 +238,7 @@ def _preempt_by_dry_run(
     the task. `allowed_victims` returns the tasks that may be evicted from a node.
     """
     session = statement.session
-    max_choices = _max_candidate_nodes(len(nodes), session.configuration.arguments_of(REASON))
+    max_choices = _max_candidate_nodes(len(nodes), session.configuration.arguments_of(ACTION_NAME))
     choices: list[tuple[NodeInfo, list[Task]]] = []
     for node in nodes:
         victims = _dry_run_victims(session, task, node, allowed_victims(node))
@@ -248,7 +250,7 @@ def _preempt_by_dry_run(
         return False
     node, victims = max(choices, key=lambda choice: _rank_node(*choice))
     for victim in victims:
-        statement.evict(victim, REASON, task)
+        statement.evict(victim, ACTION_NAME, task)
     freed_resources = any(not victim.request.empty for victim in victims)
     return statement.pipeline(task, node, evicted=freed_resources)
 
@@ -281,7 +283,7 @@ def _dry_run_victims(
     can_fit = False
     for victim in ordered:
         evictions[victim.uid] = Statement(session)
-        evictions[victim.uid].evict(victim, REASON)
+        evictions[victim.uid].evict(victim, ACTION_NAME)
         can_fit = _fits_in_dry_run(session, task, node)
         if can_fit:
             break
@@ -292,7 +294,7 @@ def _dry_run_victims(
         last = victim.last
         evictions.pop(victim.uid).discard()
         victim.last = last
-        session.kube.restore(victim.view, node.name)
+        session.kube_view.restore(victim.view, node.name)
 
     # Put the victims back, the most important first. Evict again those that are in the way.
     needed = []
@@ -301,7 +303,7 @@ def _dry_run_victims(
         put_back(victim)
         if can_fit and not _fits_in_dry_run(session, task, node):
             evictions[victim.uid] = statement
-            statement.evict(victim, REASON)
+            statement.evict(victim, ACTION_NAME)
             needed.append(victim)
     for victim in needed:
         put_back(victim)
@@ -313,7 +315,7 @@ def _fits_in_dry_run(session: Session, task: Task, node: NodeInfo) -> bool:
     return (
         task.job is not None
         and session.allocatable(session.queues[task.job.queue], task) is None
-        and not node.lacks(task.request)
+        and not node.lacking_resources(task.request)
         and session.pre_predicate(task) is None
         and not session.predicate(task, node)
     )

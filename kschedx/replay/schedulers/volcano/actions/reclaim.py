@@ -19,7 +19,7 @@ from kschedx.replay.schedulers.volcano.placing import NodeSearch, filter_for_evi
 from kschedx.replay.schedulers.volcano.session import Session
 from kschedx.replay.schedulers.volcano.statement import Statement
 
-REASON: Final = "reclaim"
+ACTION_NAME: Final = "reclaim"
 """The name of this action, which is also the reason recorded for its evictions."""
 
 
@@ -29,7 +29,7 @@ def reclaim(session: Session) -> None:
     A task that evicts others only reserves the freed resources (it is "pipelined"). It is bound
     later, after its victims have terminated.
     """
-    agenda = Agenda.of_starving(session)
+    agenda = Agenda.of_starving_jobs(session)
     search = NodeSearch(session, filter_for_eviction)
     while agenda.queues:
         queue = agenda.queues.pop()
@@ -97,12 +97,12 @@ def _reclaim_on_node(session: Session, statement: Statement, task: Task, node: N
     trial = Statement(session)
     evicted = False
     remaining_victims = session.victims_in_order(task, victims)
-    while remaining_victims and not task.request.within(available):
+    while remaining_victims and not task.request.fits_within(available):
         victim = remaining_victims.pop()
-        trial.evict(victim, REASON, task)
+        trial.evict(victim, ACTION_NAME, task)
         available.add(victim.request)
         evicted = True
-    fits = task.request.within(available)
+    fits = task.request.fits_within(available)
     if not fits or not trial.pipeline(task, node, evicted=evicted):
         trial.discard()
         return False

@@ -16,9 +16,9 @@ from kschedx.base.durations import parse_seconds
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.queues import ClusterOvercommitted
 from kschedx.replay.schedulers.volcano.configuration import Arguments
-from kschedx.replay.schedulers.volcano.jobs import HOLDING, JobInfo
+from kschedx.replay.schedulers.volcano.jobs import ALLOCATED_STATUSES, JobInfo
 from kschedx.replay.schedulers.volcano.plugin import VolcanoPlugin
-from kschedx.replay.schedulers.volcano.plugins.queues import shortages
+from kschedx.replay.schedulers.volcano.plugins.queues import build_shortages
 from kschedx.replay.schedulers.volcano.resources import Resources
 from kschedx.replay.schedulers.volcano.world import SessionState
 
@@ -44,24 +44,24 @@ class Overcommit(VolcanoPlugin):
             if job.min_resources is None:
                 continue
             if job.phase == "Inqueue":
-                self._inqueue.add(job.without_gated(job.min_resources))
-            elif job.phase == "Running" and job.count(HOLDING) >= job.min_available:
+                self._inqueue.add(job.minus_gated_requests(job.min_resources))
+            elif job.phase == "Running" and job.count(ALLOCATED_STATUSES) >= job.min_available:
                 # A running job keeps its claim on the part of minResources that it does not use.
-                unused = job.min_resources.exceeding(job.allocated)
-                self._inqueue.add(job.without_gated(unused))
+                unused = job.min_resources.excess_over(job.allocated)
+                self._inqueue.add(job.minus_gated_requests(unused))
 
     def job_enqueueable(self, job: JobInfo) -> Cause | bool:
         requested = job.min_resources
         if requested is None:
             return True
-        lacking = self._inqueue.plus(requested).lacking(self._idle, requested)
+        lacking = self._inqueue.plus(requested).names_over_limit(self._idle, requested)
         if not lacking:
             return True
-        return ClusterOvercommitted(shortages(lacking, requested, self._inqueue, self._idle))
+        return ClusterOvercommitted(build_shortages(lacking, requested, self._inqueue, self._idle))
 
     def job_enqueued(self, job: JobInfo) -> None:
         if job.min_resources is not None:
-            self._inqueue.add(job.without_gated(job.min_resources))
+            self._inqueue.add(job.minus_gated_requests(job.min_resources))
 
 
 WAITING_TIME: Final = "sla-waiting-time"

@@ -16,12 +16,12 @@ from kschedx.model.api.scheduling import SYSTEM_PRIORITIES
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.queues import TooFewPods
 from kschedx.replay.schedulers.volcano.configuration import Arguments
-from kschedx.replay.schedulers.volcano.jobs import READY, JobInfo, Task, TaskStatus
+from kschedx.replay.schedulers.volcano.jobs import READY_STATUSES, JobInfo, Task, TaskStatus
 from kschedx.replay.schedulers.volcano.plugin import VolcanoPlugin
 from kschedx.replay.schedulers.volcano.resources import Resources, largest_share
 from kschedx.replay.schedulers.volcano.world import SessionState
 
-_PLACED_OR_PIPELINED: Final = (*READY, TaskStatus.PIPELINED)
+_PLACED_OR_PIPELINED: Final = (*READY_STATUSES, TaskStatus.PIPELINED)
 """The statuses of tasks that have a node, or are "pipelined" and so have room reserved on one."""
 _VALID_STATUSES: Final = (*_PLACED_OR_PIPELINED, TaskStatus.PENDING)
 """The statuses of tasks that count towards their job's minimum, or may still come to count."""
@@ -61,10 +61,10 @@ class Gang(VolcanoPlugin):
 
     def job_valid(self, job: JobInfo) -> Cause | None:
         """Return a cause if the job, or one of its roles, has fewer pods than its minimum."""
-        role = job.lacking_role(_VALID_STATUSES)
+        role = job.role_below_minimum(_VALID_STATUSES)
         if role is not None:
             pod_count = sum(task.role == role for task in job.tasks.values())
-            return TooFewPods(pod_count, job.role_min[role], role)
+            return TooFewPods(pod_count, job.role_minimums[role], role)
         valid_count = job.count(_VALID_STATUSES)
         if valid_count < job.min_available:
             return TooFewPods(valid_count, job.min_available)
@@ -75,12 +75,12 @@ class Gang(VolcanoPlugin):
         return left.ready - right.ready
 
     def job_ready(self, job: JobInfo) -> bool:
-        return job.ready and job.lacking_role(READY, best_effort_too=True) is None
+        return job.ready and job.role_below_minimum(READY_STATUSES, best_effort_too=True) is None
 
     def job_pipelined(self, job: JobInfo) -> bool:
         """Return whether the job and its roles reach their minimums, counting pipelined tasks."""
         enough = job.count(_PLACED_OR_PIPELINED) + job.pending_best_effort >= job.min_available
-        return enough and job.lacking_role(_PLACED_OR_PIPELINED, best_effort_too=True) is None
+        return enough and job.role_below_minimum(_PLACED_OR_PIPELINED, best_effort_too=True) is None
 
     def job_starving(self, job: JobInfo) -> bool:
         return job.count(_PLACED_OR_PIPELINED) < job.min_available

@@ -28,7 +28,7 @@ from kschedx.replay.schedulers.kube.plugins.pod_topology_spread.plugin import Po
 from kschedx.replay.schedulers.kube.plugins.taint_toleration import TaintToleration
 from kschedx.replay.schedulers.kube.plugins.volume_binding.plugin import VolumeBinding
 from kschedx.replay.schedulers.kube.plugins.volume_zone import VolumeZone
-from kschedx.replay.schedulers.volcano.configuration import KUBERNETES, Arguments
+from kschedx.replay.schedulers.volcano.configuration import KUBERNETES_RELEASE, Arguments
 from kschedx.replay.schedulers.volcano.jobs import Task
 from kschedx.replay.schedulers.volcano.nodes import NodeInfo
 from kschedx.replay.schedulers.volcano.plugin import VolcanoPlugin
@@ -64,7 +64,7 @@ class Predicates(VolcanoPlugin):
 
         def enabled_plugins(plugins: tuple[tuple[Any, str], ...]) -> list[FilterPlugin]:
             return [
-                plugin.from_args({}, KUBERNETES)
+                plugin.from_args({}, KUBERNETES_RELEASE)
                 for plugin, switch in plugins
                 if not switch or arguments.boolean(switch, default=True)
             ]
@@ -89,7 +89,7 @@ class Predicates(VolcanoPlugin):
         states: dict[str, Any] = {}
         self._states[task.uid] = states
         for plugin in (*self._stable_filters, *self._other_filters):
-            prepared = plugin.prepare(task.view, self.world.kube)
+            prepared = plugin.prepare(task.view, self.world.kube_view)
             if prepared.rejects:
                 return PluginResult(plugin.name, prepared.rejects)
             if not prepared.skip:
@@ -108,14 +108,14 @@ class Predicates(VolcanoPlugin):
 
         The checks end at the first rejection that evicting pods cannot resolve.
         """
-        view = self.world.kube.nodes[node.name]
+        view = self.world.kube_view.nodes[node.name]
         verdicts = []
         if node.max_tasks <= len(view.pods):
             verdicts.append(PluginResult(self.name, (TooManyPods(len(view.pods), node.max_tasks),)))
         states = self._states.get(task.uid)
         for plugin in self._stable_filters:
             if states is None:  # `pre_predicate` has not run, but these filters work without it
-                prepared = plugin.prepare(task.view, self.world.kube)
+                prepared = plugin.prepare(task.view, self.world.kube_view)
                 state = prepared.state
                 applies = not prepared.skip
             else:
@@ -157,8 +157,8 @@ class Predicates(VolcanoPlugin):
         # happens to a running pod whose eviction is undone, so the filters no longer see that pod.
         if self._binds_volumes and task.uid not in self._states:
             return False
-        self.world.kube.place(task.view, task.node)
+        self.world.kube_view.place(task.view, task.node)
         return True
 
     def deallocated(self, task: Task) -> None:
-        self.world.kube.remove(task.view, task.node)
+        self.world.kube_view.remove(task.view, task.node)

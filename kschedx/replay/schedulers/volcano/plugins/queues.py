@@ -18,21 +18,21 @@ from kschedx.model.api.quantity import PODS
 from kschedx.model.api.volcano import Queue
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.queues import (
-    BeyondDeserved,
     QueueFull,
     QueueNotOpen,
+    QueueShareExceeded,
     QueueShortage,
 )
 from kschedx.replay.schedulers.volcano.configuration import Arguments
-from kschedx.replay.schedulers.volcano.jobs import HOLDING, JobInfo, Task, TaskStatus
+from kschedx.replay.schedulers.volcano.jobs import ALLOCATED_STATUSES, JobInfo, Task, TaskStatus
 from kschedx.replay.schedulers.volcano.plugin import VolcanoPlugin
 from kschedx.replay.schedulers.volcano.resources import (
     TOLERANCE,
     Resources,
     largest_share,
-    unit_amount,
+    to_kschedx_units,
 )
-from kschedx.replay.schedulers.volcano.world import OPEN, SessionState
+from kschedx.replay.schedulers.volcano.world import QUEUE_OPEN, SessionState
 
 
 class QueueAccount:
@@ -46,14 +46,14 @@ class QueueAccount:
         self.queue = queue
         self.has_jobs = bool(jobs)
         self.guarantee = Resources.of(queue.spec.guarantee.resource)
-        self.at_most = unguaranteed.plus(self.guarantee)
+        self.hard_limit = unguaranteed.plus(self.guarantee)
         """The queue's hard limit: all that is not guaranteed to others, up to its `capability`."""
         if queue.spec.capability:
             limit = Resources.of(queue.spec.capability)
             # A capability that leaves out cpu or memory, or sets it to 0, does not limit it.
             limit.cpu = limit.cpu if limit.cpu > 0 else math.inf
             limit.memory = limit.memory if limit.memory > 0 else math.inf
-            self.at_most.cap_at(limit, missing_is_zero=False)
+            self.hard_limit.cap_at(limit, missing_is_zero=False)
         self.deserved = Resources()
         """The queue's fair share of the cluster, which the plugin fills in."""
         self.allocated = Resources()
@@ -73,38 +73,40 @@ class QueueAccount:
                 self.request.add(task.request)
             self.elastic.add(job.elastic)
             if job.min_resources is not None and _keeps_min_resources(job):
-                unused = job.min_resources.exceeding(job.allocated)
-                self.inqueue.add(job.without_gated(unused))
+                unused = job.min_resources.excess_over(job.allocated)
+                self.inqueue.add(job.minus_gated_requests(unused))
 
-    def admits(self, job: JobInfo) -> Cause | bool:
+    def vote_on_admission(self, job: JobInfo) -> Cause | bool:
         """Return True if the queue admits the job, or else the cause of the rejection.
 
         Upstream: JobEnqueueable.
         """
-        if self.queue.status.state != OPEN:
+        if self.queue.status.state != QUEUE_OPEN:
             return QueueNotOpen(self.queue.name, self.queue.status.state)
         requested = job.min_resources
         if requested is None:
             return True
         taken = self.allocated.plus(self.inqueue)
         taken.sub(self.elastic)  # what jobs hold beyond their minimum does not keep a new job out
-        lacking = taken.plus(requested).lacking(self.at_most, requested)
+        lacking = taken.plus(requested).names_over_limit(self.hard_limit, requested)
         if not lacking:
             return True
-        return QueueFull(self.queue.name, shortages(lacking, requested, taken, self.at_most))
+        return QueueFull(
+            self.queue.name, build_shortages(lacking, requested, taken, self.hard_limit)
+        )
 
 
 def _keeps_min_resources(job: JobInfo) -> bool:
     """Return whether the job's minResources are set aside for it in its queue."""
     if job.phase == "Inqueue":
         return True
-    return job.phase == "Running" and job.count(HOLDING) >= job.min_available
+    return job.phase == "Running" and job.count(ALLOCATED_STATUSES) >= job.min_available
 
 
 class QueuePlugin(VolcanoPlugin):
     """Base class of the plugins that keep an account for each queue."""
 
-    lends: ClassVar[bool] = False
+    allows_borrowing: ClassVar[bool] = False
     """Whether a queue may use more than its deserved share."""
 
     def __init__(self, arguments: Arguments, world: SessionState) -> None:
@@ -115,25 +117,25 @@ class QueuePlugin(VolcanoPlugin):
         account.share = largest_share(account.allocated, account.deserved)
 
     def job_enqueueable(self, job: JobInfo) -> Cause | bool:
-        return self.accounts[job.queue].admits(job)
+        return self.accounts[job.queue].vote_on_admission(job)
 
     def job_enqueued(self, job: JobInfo) -> None:
         if job.min_resources is not None:
-            self.accounts[job.queue].inqueue.add(job.without_gated(job.min_resources))
+            self.accounts[job.queue].inqueue.add(job.minus_gated_requests(job.min_resources))
 
     def allocatable(self, queue: Queue, task: Task) -> Cause | None:
         """Return why the task would take its queue over its limit, or None if there is room."""
-        if queue.status.state != OPEN:
+        if queue.status.state != QUEUE_OPEN:
             return QueueNotOpen(queue.name, queue.status.state)
         account = self.accounts[queue.name]
         requested = task.request
-        limit = account.at_most if self.lends else account.deserved
-        lacking = account.allocated.plus(requested).lacking(limit, requested)
+        limit = account.hard_limit if self.allows_borrowing else account.deserved
+        lacking = account.allocated.plus(requested).names_over_limit(limit, requested)
         if not lacking:
             return None
-        amounts = shortages(lacking, requested, account.allocated, limit)
-        is_hard_limit = all(limit.get(name) >= account.at_most.get(name) for name in lacking)
-        return BeyondDeserved(queue.name, amounts, at_most=is_hard_limit)
+        amounts = build_shortages(lacking, requested, account.allocated, limit)
+        is_hard_limit = all(limit.get(name) >= account.hard_limit.get(name) for name in lacking)
+        return QueueShareExceeded(queue.name, amounts, at_most=is_hard_limit)
 
     def allocated(self, task: Task) -> bool:
         if task.job is not None:
@@ -154,7 +156,7 @@ def _create_accounts(world: SessionState) -> dict[str, QueueAccount]:
     guaranteed = Resources()
     for queue in world.queues.values():
         guaranteed.add(Resources.of(queue.spec.guarantee.resource))
-    unguaranteed = world.total.exceeding(guaranteed)
+    unguaranteed = world.total.excess_over(guaranteed)
     jobs_by_queue: dict[str, list[JobInfo]] = {name: [] for name in world.queues}
     for job in world.jobs.values():
         jobs_by_queue[job.queue].append(job)
@@ -164,16 +166,16 @@ def _create_accounts(world: SessionState) -> dict[str, QueueAccount]:
     }
 
 
-def shortages(
+def build_shortages(
     names: Iterable[str], requested: Resources, taken: Resources, limit: Resources
 ) -> tuple[QueueShortage, ...]:
     """Build a QueueShortage for each resource in `names`, to show why a queue has no room."""
     return tuple(
         QueueShortage(
             name,
-            asked=unit_amount(name, requested.get(name)),
-            taken=unit_amount(name, taken.get(name)),
-            limit=unit_amount(name, limit.get(name)),
+            asked=to_kschedx_units(name, requested.get(name)),
+            taken=to_kschedx_units(name, taken.get(name)),
+            limit=to_kschedx_units(name, limit.get(name)),
         )
         for name in names
     )
@@ -207,17 +209,19 @@ class Proportion(QueuePlugin):
                 # A queue gets its part of the rest, but no more than it may have or asks for, and
                 # no less than its guarantee.
                 deserved.add(remaining.times(account.queue.spec.weight / total_weight))
-                deserved.cap_at(account.at_most, missing_is_zero=False)
+                deserved.cap_at(account.hard_limit, missing_is_zero=False)
                 deserved.cap_at(account.request, missing_is_zero=True)
                 deserved.raise_to(account.guarantee)
                 # A queue drops out once it has all that it asks for, or has stopped growing.
-                if not account.request.within(deserved) and not deserved.same(deserved_before):
+                if not account.request.fits_within(deserved) and not deserved.equals_exactly(
+                    deserved_before
+                ):
                     still_unsatisfied.append(account)
-                handed_out.add(deserved.exceeding(deserved_before))
-                taken_back.add(deserved_before.exceeding(deserved).without_zeros())
+                handed_out.add(deserved.excess_over(deserved_before))
+                taken_back.add(deserved_before.excess_over(deserved).without_zeros())
             unsatisfied = still_unsatisfied
-            remaining = remaining.plus(taken_back).exceeding(handed_out)
-            if remaining.empty or remaining.same(remaining_before):
+            remaining = remaining.plus(taken_back).excess_over(handed_out)
+            if remaining.empty or remaining.equals_exactly(remaining_before):
                 break
         for account in self.accounts.values():
             self.update_share(account)
@@ -230,7 +234,7 @@ class Proportion(QueuePlugin):
 
     def overused(self, queue: Queue) -> bool:
         account = self.accounts[queue.name]
-        return account.deserved.within(account.allocated)
+        return account.deserved.fits_within(account.allocated)
 
     def preemptive(self, queue: Queue, task: Task) -> Cause | None:
         """Let a queue evict other queues' pods only if the task fits within its deserved share."""
@@ -245,7 +249,7 @@ class Proportion(QueuePlugin):
                 continue
             account = self.accounts[victim.job.queue]
             remaining = remaining_by_queue.setdefault(victim.job.queue, account.allocated.copy())
-            if not remaining.within(account.deserved):
+            if not remaining.fits_within(account.deserved):
                 remaining.sub(victim.request)
                 victims.append(victim)
         return victims
@@ -255,13 +259,13 @@ class Capacity(QueuePlugin):
     """The plugin that enforces the `deserved`, `guarantee` and `capability` fields of queues."""
 
     name: ClassVar[str] = "capacity"
-    lends: ClassVar[bool] = True
+    allows_borrowing: ClassVar[bool] = True
 
     def __init__(self, arguments: Arguments, world: SessionState) -> None:
         super().__init__(arguments, world)
         for account in self.accounts.values():
             account.deserved = Resources.of(account.queue.spec.deserved)
-            account.deserved.cap_at(account.at_most, missing_is_zero=False)
+            account.deserved.cap_at(account.hard_limit, missing_is_zero=False)
             account.deserved.raise_to(account.guarantee)
             self.update_share(account)
 
@@ -300,8 +304,8 @@ class Capacity(QueuePlugin):
             both_are_zero = allocated < TOLERANCE and deserved < TOLERANCE
             if not both_are_zero and allocated < deserved + TOLERANCE:
                 return None
-        amounts = shortages(names, task.request, account.allocated, account.deserved)
-        return BeyondDeserved(queue.name, amounts)
+        amounts = build_shortages(names, task.request, account.allocated, account.deserved)
+        return QueueShareExceeded(queue.name, amounts)
 
     def reclaimable(self, reclaimer: Task, candidates: Sequence[Task]) -> list[Task]:
         """Return the candidates that may be evicted to make room for `reclaimer`.
@@ -319,7 +323,7 @@ class Capacity(QueuePlugin):
                 continue
             account = self.accounts[victim.job.queue]
             remaining = remaining_by_queue.setdefault(victim.job.queue, account.allocated.copy())
-            if not account.guarantee.within(remaining.minus(victim.request)):
+            if not account.guarantee.fits_within(remaining.minus(victim.request)):
                 continue
             if _may_reclaim(remaining, account.deserved, victim.request):
                 remaining.sub(victim.request)

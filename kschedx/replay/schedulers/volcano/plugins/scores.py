@@ -31,7 +31,7 @@ from kschedx.replay.schedulers.kube.resource_scoring import (
     MostAllocated,
     ScoredResource,
 )
-from kschedx.replay.schedulers.volcano.configuration import KUBERNETES, Arguments
+from kschedx.replay.schedulers.volcano.configuration import KUBERNETES_RELEASE, Arguments
 from kschedx.replay.schedulers.volcano.jobs import Task
 from kschedx.replay.schedulers.volcano.nodes import NodeInfo
 from kschedx.replay.schedulers.volcano.plugin import VolcanoPlugin
@@ -44,21 +44,21 @@ _Scores = tuple[tuple[str, int, ScorePlugin], ...]
 Each row is (name of the argument that sets the weight, default weight, plugin).
 """
 _NODE_SCORES: Final[_Scores] = (
-    ("imagelocality.weight", 1, ImageLocality(KUBERNETES)),
-    ("leastrequested.weight", 1, NodeResourcesFit(KUBERNETES)),
-    ("mostrequested.weight", 0, NodeResourcesFit(KUBERNETES, scoring=MostAllocated())),
+    ("imagelocality.weight", 1, ImageLocality(KUBERNETES_RELEASE)),
+    ("leastrequested.weight", 1, NodeResourcesFit(KUBERNETES_RELEASE)),
+    ("mostrequested.weight", 0, NodeResourcesFit(KUBERNETES_RELEASE, scoring=MostAllocated())),
     (
         "balancedresource.weight",
         1,
-        NodeResourcesBalancedAllocation(KUBERNETES, (*CPU_AND_MEMORY, _GPU)),
+        NodeResourcesBalancedAllocation(KUBERNETES_RELEASE, (*CPU_AND_MEMORY, _GPU)),
     ),
 )
 """Score plugins whose result depends only on the task and the node."""
 _BATCH_SCORES: Final[_Scores] = (
-    ("nodeaffinity.weight", 2, NodeAffinity.from_args({}, KUBERNETES)),
-    ("podaffinity.weight", 2, InterPodAffinity(KUBERNETES)),
-    ("tainttoleration.weight", 3, TaintToleration(KUBERNETES)),
-    ("podtopologyspread.weight", 2, PodTopologySpread(KUBERNETES)),
+    ("nodeaffinity.weight", 2, NodeAffinity.from_args({}, KUBERNETES_RELEASE)),
+    ("podaffinity.weight", 2, InterPodAffinity(KUBERNETES_RELEASE)),
+    ("tainttoleration.weight", 3, TaintToleration(KUBERNETES_RELEASE)),
+    ("podtopologyspread.weight", 2, PodTopologySpread(KUBERNETES_RELEASE)),
 )
 """Score plugins whose result for a node also depends on the other nodes."""
 
@@ -113,7 +113,7 @@ class NodeOrder(VolcanoPlugin):
             states = self._states[task.uid] = tuple(
                 self._image_state_for(task, plugin)
                 if isinstance(plugin, ImageLocality)
-                else plugin.prepare_score(task.view, self.world.kube, ())
+                else plugin.prepare_score(task.view, self.world.kube_view, ())
                 for _, plugin in self._node_plugins
             )
         return states
@@ -122,7 +122,7 @@ class NodeOrder(VolcanoPlugin):
         """Return the ImageLocality state for a task. Tasks with equal images share one object."""
         images = images_of(task.view.pod)
         if images not in self._image_states:
-            self._image_states[images] = plugin.prepare_score(task.view, self.world.kube, ())
+            self._image_states[images] = plugin.prepare_score(task.view, self.world.kube_view, ())
         return self._image_states[images]
 
     def shape(self, task: Task) -> Hashable | None:
@@ -130,7 +130,7 @@ class NodeOrder(VolcanoPlugin):
         return self._prepare(task)
 
     def node_order(self, task: Task, node: NodeInfo) -> float:
-        view = self.world.kube.nodes[node.name]
+        view = self.world.kube_view.nodes[node.name]
         total = 0
         for (weight, plugin), state in zip(self._node_plugins, self._prepare(task), strict=True):
             if state is not None:
@@ -140,7 +140,7 @@ class NodeOrder(VolcanoPlugin):
     def uniform_score(self, task: Task) -> float | None:
         """Return the batch score that every node gets; None if a plugin may tell nodes apart."""
         states = (
-            plugin.prepare_score(task.view, self.world.kube, ())
+            plugin.prepare_score(task.view, self.world.kube_view, ())
             for _, plugin in self._batch_plugins
         )
         try:
@@ -149,7 +149,7 @@ class NodeOrder(VolcanoPlugin):
             return None
 
     def batch_node_order(self, task: Task, nodes: Sequence[NodeInfo]) -> Mapping[str, float]:
-        kube = self.world.kube
+        kube = self.world.kube_view
         views = [kube.nodes[node.name] for node in nodes]
         names = [node.name for node in nodes]
         total = dict.fromkeys(names, self._base_score)

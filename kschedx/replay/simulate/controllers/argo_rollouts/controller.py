@@ -29,9 +29,20 @@ from kschedx.model.api.workloads.workload import ROLLOUT_HASH_LABEL, Scalable
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.ownership import Owner
 from kschedx.replay.engine.causes.simulation import Unknown
-from kschedx.replay.simulate.controllers.argo_rollouts.state import SetSize, SyncState, UpdateState
-from kschedx.replay.simulate.controllers.argo_rollouts.sync import Sync, peak_pods, restarted
-from kschedx.replay.simulate.controllers.argo_rollouts.templates import comparable, set_template
+from kschedx.replay.simulate.controllers.argo_rollouts.state import (
+    ObservedRollout,
+    ReplicaSetCounts,
+    UpdateState,
+)
+from kschedx.replay.simulate.controllers.argo_rollouts.sync import (
+    Sync,
+    peak_pods,
+    state_of_new_update,
+)
+from kschedx.replay.simulate.controllers.argo_rollouts.templates import (
+    comparable_template,
+    replica_set_template,
+)
 from kschedx.replay.simulate.controllers.controller import Controller, resync_when_available
 from kschedx.replay.simulate.controllers.facts import Basis, StrategyStep
 from kschedx.replay.simulate.controllers.replicaset import create_replica_set, replica_sets_by_age
@@ -76,7 +87,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
             deadline = self._to_seconds(replica_set.metadata.annotations.get(SCALE_DOWN_DEADLINE))
             if deadline is not None:
                 self._deadlines[_hash_of(replica_set)] = deadline
-        self._update_start: SyncState | None = None
+        self._update_start: ObservedRollout | None = None
         """What the first simulated sync of the present update has observed."""
         self._last_counts = (0, 0, 0)
         """The numbers of new, old and available pods at the last sync, which show any progress."""
@@ -98,7 +109,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
 
     def _to_seconds(self, timestamp: str | None) -> int | None:
         """Convert a timestamp to the time of the simulation; None if there is no valid one."""
-        return self.world.initial.calendar.seconds(timestamp)
+        return self.world.initial.calendar.seconds_from_start(timestamp)
 
     def _read_state(self) -> UpdateState:
         """Return the state of the update at the start of the simulation.
@@ -128,7 +139,9 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         step_count = len(item.canary.steps)
         reported_step = min(max(status.current_step_index or 0, 0), step_count)
         weights = status.canary.weights
-        if weights is None and item.canary.routed and stable:  # all traffic goes to the stable pods
+        if (
+            weights is None and item.canary.has_traffic_routing and stable
+        ):  # all traffic goes to the stable pods
             to_stable = WeightDestination(item.canary.max_weight, stable)
             weights = TrafficWeights(WeightDestination(0, stable), to_stable)
         pause_starts = (
@@ -155,9 +168,9 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         in `preferred` is returned, or else that of the oldest ReplicaSet.
         """
         item = self.item
-        wanted = comparable(template, item)
+        wanted = comparable_template(template, item)
         sets = replica_sets_by_age(self.world, self.owner)
-        matching = [_hash_of(rs) for rs in sets if comparable(rs.template, item) == wanted]
+        matching = [_hash_of(rs) for rs in sets if comparable_template(rs.template, item) == wanted]
         for set_hash in preferred:
             if set_hash in matching:
                 return set_hash
@@ -174,7 +187,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
             self._hashes.append((template, set_hash))
         return set_hash
 
-    def _observe(self) -> SyncState | None:
+    def _observe(self) -> ObservedRollout | None:
         """Return the Rollout with the pod counts of its ReplicaSets.
 
         Return None if no ReplicaSet has the Rollout's template yet.
@@ -186,11 +199,13 @@ class ArgoRolloutController(Controller[ArgoRollout]):
             active = world.store.active_pods_of(Owner.of(replica_set))
             available = sum(live.available(item.min_ready_seconds, world.now) for live in active)
             sizes.append(
-                SetSize(_hash_of(replica_set), replica_set.replicas, available, len(active))
+                ReplicaSetCounts(
+                    _hash_of(replica_set), replica_set.replicas, available, len(active)
+                )
             )
         new_hash = self._hash_for(item.template)
         new = next((size for size in sizes if size.hash == new_hash), None)
-        return None if new is None else SyncState(item, self.state, tuple(sizes), new)
+        return None if new is None else ObservedRollout(item, self.state, tuple(sizes), new)
 
     # Syncing
 
@@ -220,7 +235,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         if self.aborts_after is None:
             self._take_step(observed)
 
-    def _take_step(self, observed: SyncState) -> None:
+    def _take_step(self, observed: ObservedRollout) -> None:
         """Let `Sync` decide, apply its decisions, and plan the next sync."""
         world = self.world
         sync = Sync(observed, self._deadlines, world.now, goes_on=self._under_test)
@@ -242,7 +257,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
             self._wake_at(due_at)
         resync_when_available(world, self.owner, self._pods, observed.item.min_ready_seconds)
 
-    def _follow_spec(self) -> SyncState | None:
+    def _follow_spec(self) -> ObservedRollout | None:
         """Begin a new update if the template or the steps have changed, and observe the Rollout.
 
         Return None if a quota refuses the ReplicaSet for the template.
@@ -265,11 +280,11 @@ class ArgoRolloutController(Controller[ArgoRollout]):
             return None
 
         if has_new_template or has_new_steps:
-            self.state = restarted(observed)
+            self.state = state_of_new_update(observed)
             self._update_start = None
             self._progress_at = self.world.now
             self.timed_out = False
-        elif observed.promoted:
+        elif observed.is_promoted:
             self.state = replace(self.state, abort=False)  # there is no update left to abort
         observed = replace(observed, state=self.state)
         if self._update_start is None:
@@ -279,7 +294,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
     def _write_template(self, new_hash: str) -> None:
         """Create the new ReplicaSet. If it exists, point its anti-affinity at the stable pods."""
         world = self.world
-        template = set_template(self.item, new_hash, self.state.stable)
+        template = replica_set_template(self.item, new_hash, self.state.stable)
         sets = replica_sets_by_age(world, self.owner)
         existing = next((rs for rs in sets if _hash_of(rs) == new_hash), None)
         if existing is None:
@@ -340,7 +355,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
     def _deadline_seconds(self) -> int:
         return self.item.spec.progress_deadline_seconds or _DEFAULT_DEADLINE_SECONDS
 
-    def _watch_progress(self, observed: SyncState) -> None:
+    def _watch_progress(self, observed: ObservedRollout) -> None:
         """Set `timed_out` if the update has made no progress until its deadline.
 
         Upstream: RolloutProgressing, RolloutTimedOut.
@@ -365,7 +380,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
             new_pods != last_new_pods or old_pods < last_old_pods or available > last_available
         )
         is_paused = item.paused or before.controller_pause or state.controller_pause
-        is_healthy = observed.promoted and observed.new.available == item.replicas
+        is_healthy = observed.is_promoted and observed.new.available == item.replicas
         is_complete = is_healthy and (is_blue_green or not old_pods)
         if has_advanced or pods_have_progressed or is_paused or is_complete:
             self._progress_at = now
@@ -379,7 +394,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         if self._may_abort:
             self._wake_at(deadline + 1)
 
-    def _restart_pods(self, observed: SyncState) -> None:
+    def _restart_pods(self, observed: ObservedRollout) -> None:
         """Evict the pods that are older than restartAt, as far as maxUnavailable allows."""
         item = self.item
         world = self.world
@@ -420,7 +435,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         workload = self.world.store.workloads.get(owner)
         return workload if isinstance(workload, Scalable) else None
 
-    def _scale_referenced_workload(self, observed: SyncState) -> None:
+    def _scale_referenced_workload(self, observed: ObservedRollout) -> None:
         """Scale down the Deployment that the Rollout takes over from, as `scaleDown` asks."""
         reference = self.item.spec.workload_ref
         source = self._referenced_workload
@@ -443,7 +458,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         owner = self.world.store.workloads.get(live.owner) if live.owner is not None else None
         return isinstance(owner, ReplicaSet) and _hash_of(owner) == self._hash_for(template)
 
-    def held_by(self, old: Sequence[LivePod], *, healthy: bool) -> str:
+    def why_update_is_held(self, old: Sequence[LivePod], *, healthy: bool) -> str:
         observed = self._observe()
         if self.item.paused:
             return "the Rollout is paused"
@@ -454,7 +469,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
             return "its update has been aborted"
         if self._not_restarted(old):
             return "a disruption budget forbids the restart"
-        if observed.promoted and not observed.scale_down_delay:
+        if observed.is_promoted and not observed.scale_down_delay:
             return "scaleDownDelaySeconds 0 keeps the old pods"
         return ""
 
@@ -472,12 +487,12 @@ class ArgoRolloutController(Controller[ArgoRollout]):
             peak_pods=peak_pods(start),
         )
 
-    def _describe_step(self, observed: SyncState, start: SyncState) -> str:
+    def _describe_step(self, observed: ObservedRollout, start: ObservedRollout) -> str:
         """Name the point that the update has reached since `start`; empty if there is no update."""
         has_all_new_pods = observed.new.available >= self.item.replicas
-        if observed.promoted and not start.promoted and has_all_new_pods:
+        if observed.is_promoted and not start.is_promoted and has_all_new_pods:
             return "its end"
-        if observed.promoted or start.stable is None:
+        if observed.is_promoted or start.stable is None:
             return ""
         blue_green = self.item.spec.strategy.blue_green
         if blue_green is not None:
@@ -493,7 +508,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
     def update_assumptions(self) -> Iterator[str]:
         item = self.item
         start = self._update_start
-        if start is None or start.promoted or start.stable is None or start.state.abort:
+        if start is None or start.is_promoted or start.stable is None or start.state.abort:
             return  # no update with steps or pauses was simulated
         blue_green = item.spec.strategy.blue_green
         if blue_green is None:
@@ -502,7 +517,9 @@ class ArgoRolloutController(Controller[ArgoRollout]):
             needs_person = any(
                 step.pause is not None and step.pause.seconds is None for step in steps
             )
-            has_analysis = canary.analysis is not None or any(step.tests for step in steps)
+            has_analysis = canary.analysis is not None or any(
+                step.waits_for_result for step in steps
+            )
         else:
             needs_person = blue_green.auto_promotion_enabled is False
             analyses = blue_green.pre_promotion_analysis, blue_green.post_promotion_analysis
@@ -513,6 +530,6 @@ class ArgoRolloutController(Controller[ArgoRollout]):
             yield "each analysis and experiment succeeds at once and needs no room"
 
     @property
-    def written_from_source(self) -> tuple[str, ...]:
+    def untested_features(self) -> tuple[str, ...]:
         features = {"workloadRef": self.item.template_source, "restartAt": self._restart_at}
         return tuple(name for name, value in features.items() if value)

@@ -22,7 +22,11 @@ from kschedx.model.api.workloads.argo_rollout import (
     TrafficWeights,
     WeightDestination,
 )
-from kschedx.replay.simulate.controllers.argo_rollouts.state import SetSize, SyncState, UpdateState
+from kschedx.replay.simulate.controllers.argo_rollouts.state import (
+    ObservedRollout,
+    ReplicaSetCounts,
+    UpdateState,
+)
 
 
 class _PodLimits(NamedTuple):
@@ -32,32 +36,32 @@ class _PodLimits(NamedTuple):
     max_pods: int
 
 
-def canary_counts(observed: SyncState, weights: TrafficWeights | None) -> tuple[int, int]:
+def canary_counts(observed: ObservedRollout, weights: TrafficWeights | None) -> tuple[int, int]:
     """Return the next sizes of the new and the stable ReplicaSet.
 
     `weights` is the split of the traffic, which only a canary with traffic routing has.
     """
-    if observed.item.canary.routed:
+    if observed.item.canary.has_traffic_routing:
         return _routed_counts(observed, weights)
     return _basic_counts(observed)
 
 
-def step_reached(observed: SyncState, weights: TrafficWeights | None) -> bool:
+def is_step_reached(observed: ObservedRollout, weights: TrafficWeights | None) -> bool:
     """Return whether the ReplicaSets have the pods that a setWeight step waits for."""
     canary = observed.item.canary
     stable = observed.stable
     new_count, stable_count = canary_counts(observed, weights)
-    if not enough_available(observed, observed.new, new_count):
+    if not has_enough_available(observed, observed.new, new_count):
         return False
-    if canary.routed and canary.dynamic_stable_scale:
+    if canary.has_traffic_routing and canary.dynamic_stable_scale:
         return True
     if stable is None or not stable_count == stable.replicas == stable.existing:
         return False
     # Without a router, the available pods of older ReplicaSets would still take traffic.
-    return canary.routed or not any(size.available for size in observed.older)
+    return canary.has_traffic_routing or not any(size.available for size in observed.older)
 
 
-def enough_available(observed: SyncState, size: SetSize, wanted: int) -> bool:
+def has_enough_available(observed: ObservedRollout, size: ReplicaSetCounts, wanted: int) -> bool:
     """Return whether a ReplicaSet has `wanted` pods available or meets replicaProgressThreshold."""
     threshold = observed.item.canary.replica_progress_threshold
     if threshold is None or threshold.value < 0:
@@ -72,7 +76,7 @@ def last_weight(steps: Sequence[CanaryStep]) -> int:
     return next((step.set_weight for step in reversed(steps) if step.set_weight is not None), 0)
 
 
-def step_weight(observed: SyncState) -> int:
+def step_weight(observed: ObservedRollout) -> int:
     """Return the weight that the steps ask for now.
 
     After an abort it is 0, except that dynamicStableScale walks back through the steps.
@@ -93,18 +97,18 @@ def step_weight(observed: SyncState) -> int:
     return last_weight(smaller_steps)
 
 
-def _pods_for(observed: SyncState, weight: int) -> int:
+def _pods_for(observed: ObservedRollout, weight: int) -> int:
     """Return the share of the Rollout's replicas that a weight stands for, rounded up."""
     return -(-weight * observed.item.replicas // observed.item.canary.max_weight)
 
 
-def _replicas_or_weight(observed: SyncState) -> tuple[int | None, int]:
+def _replicas_or_weight(observed: ObservedRollout) -> tuple[int | None, int]:
     """Return what decides the size of the new ReplicaSet, as (replicas, weight).
 
     If a setCanaryScale step states a number of pods, that is `replicas`, and `weight` is 0.
     Otherwise `replicas` is None.
     """
-    if observed.state.promote_full or not observed.state.stable or observed.promoted:
+    if observed.state.promote_full or not observed.state.stable or observed.is_promoted:
         return None, observed.item.canary.max_weight
     scale = _canary_scale(observed)
     if scale.replicas is not None:
@@ -114,10 +118,10 @@ def _replicas_or_weight(observed: SyncState) -> tuple[int | None, int]:
     return None, step_weight(observed)
 
 
-def _canary_scale(observed: SyncState) -> SetCanaryScale:
+def _canary_scale(observed: ObservedRollout) -> SetCanaryScale:
     """Return the setCanaryScale that is in force; an empty one if there is none."""
     canary = observed.item.canary
-    if not canary.routed or observed.step is None:
+    if not canary.has_traffic_routing or observed.step is None:
         return SetCanaryScale()
     # An abort ends it, unless abortScaleDownDelaySeconds is 0, which keeps the new pods forever.
     if observed.state.abort and observed.abort_delay:
@@ -128,7 +132,7 @@ def _canary_scale(observed: SyncState) -> SetCanaryScale:
     return SetCanaryScale()
 
 
-def _routed_counts(observed: SyncState, weights: TrafficWeights | None) -> tuple[int, int]:
+def _routed_counts(observed: ObservedRollout, weights: TrafficWeights | None) -> tuple[int, int]:
     """Return the sizes of the new and the stable ReplicaSet of a canary with traffic routing."""
     canary = observed.item.canary
     replicas = observed.item.replicas
@@ -180,7 +184,7 @@ def _closest_pair(replicas: int, weight: int, surge: int) -> tuple[int, int]:
     return new_count, total - new_count
 
 
-def _basic_counts(observed: SyncState) -> tuple[int, int]:
+def _basic_counts(observed: ObservedRollout) -> tuple[int, int]:
     """Return the next sizes of the new and the stable ReplicaSet of a canary without a router.
 
     The sizes move towards the weight only as far as maxSurge and maxUnavailable allow in one step.
@@ -201,7 +205,7 @@ def _basic_counts(observed: SyncState) -> tuple[int, int]:
         # There is no separate stable ReplicaSet, so the new one gets all replicas.
         if new.replicas <= item.replicas or older_have_pods:
             return new.replicas + min(may_add, max(item.replicas - new.replicas, 0)), 0
-        other = stable or SetSize(hash="", replicas=0, available=0, existing=0)
+        other = stable or ReplicaSetCounts(hash="", replicas=0, available=0, existing=0)
         new_count, _ = _shrink(new, other, item.replicas, 0, limits)
         return new_count, 0
 
@@ -222,7 +226,11 @@ def _basic_counts(observed: SyncState) -> tuple[int, int]:
 
 
 def _shrink(
-    size: SetSize, other: SetSize, target: int, other_count: int, limits: _PodLimits
+    size: ReplicaSetCounts,
+    other: ReplicaSetCounts,
+    target: int,
+    other_count: int,
+    limits: _PodLimits,
 ) -> tuple[int, int]:
     """Return the next sizes of a ReplicaSet that shrinks towards `target`, and of the other one.
 
@@ -243,13 +251,13 @@ def _shrink(
     return count, other_count
 
 
-def route_traffic(observed: SyncState) -> UpdateState:
+def route_traffic(observed: ObservedRollout) -> UpdateState:
     """Return the state after the Services and the weights have followed the available pods."""
     state = observed.state
     new = observed.new
     stable = observed.stable
     canary = observed.item.canary
-    if not canary.routed:
+    if not canary.has_traffic_routing:
         return replace(state, weights=None)
     if stable is None:
         return state
@@ -271,7 +279,7 @@ def route_traffic(observed: SyncState) -> UpdateState:
     # The weights stay as they are until the stable ReplicaSet has the pods for its new share.
     stable_weight = canary.max_weight - canary_weight
     needed = stable_weight * observed.item.replicas // canary.max_weight
-    if stable.available < needed and not enough_available(observed, stable, needed):
+    if stable.available < needed and not has_enough_available(observed, stable, needed):
         return state
     canary_hash = new.hash if abandoned_hash is None else abandoned_hash
     weights = TrafficWeights(
@@ -281,7 +289,7 @@ def route_traffic(observed: SyncState) -> UpdateState:
     return replace(state, weights=weights)
 
 
-def _abandoned_canary_with_traffic(observed: SyncState) -> str | None:
+def _abandoned_canary_with_traffic(observed: ObservedRollout) -> str | None:
     """Return the hash of a canary that still gets traffic after a rollback; else None.
 
     With dynamicStableScale, an update shrinks the stable ReplicaSet. If the user then restores the
@@ -289,7 +297,7 @@ def _abandoned_canary_with_traffic(observed: SyncState) -> str | None:
     """
     weights = observed.state.weights
     new = observed.new
-    if not observed.promoted or not observed.item.canary.dynamic_stable_scale or weights is None:
+    if not observed.is_promoted or not observed.item.canary.dynamic_stable_scale or weights is None:
         return None
     canary_hash = weights.canary.pod_template_hash
     if canary_hash != new.hash and new.available < observed.item.replicas:
@@ -297,13 +305,13 @@ def _abandoned_canary_with_traffic(observed: SyncState) -> str | None:
     return None
 
 
-def _canary_weight(observed: SyncState, stable: SetSize) -> int:
+def _canary_weight(observed: ObservedRollout, stable: ReplicaSetCounts) -> int:
     """Return the weight that the router should now give to the new ReplicaSet."""
     state = observed.state
     canary = observed.item.canary
     if state.abort:
         return _weight_going_back(observed, stable)
-    if observed.promoted or not observed.new.available:
+    if observed.is_promoted or not observed.new.available:
         return 0
     # A full promotion skips the steps. With dynamicStableScale the weight then follows the
     # available new pods. Without it, the weight stays as it is until the promotion is complete.
@@ -311,13 +319,13 @@ def _canary_weight(observed: SyncState, stable: SetSize) -> int:
         return canary.max_weight * observed.new.available // max(observed.item.replicas, 1)
     if state.promote_full:
         return state.weights.canary.weight if state.weights is not None else 0
-    if canary.steps and step_reached(observed, None):
+    if canary.steps and is_step_reached(observed, None):
         return step_weight(observed)
     # Until the pods for the current step are available, the previous weight stays.
     return last_weight(canary.steps[: state.step])
 
 
-def _weight_going_back(observed: SyncState, stable: SetSize) -> int:
+def _weight_going_back(observed: ObservedRollout, stable: ReplicaSetCounts) -> int:
     """Return the canary's weight after an abort or a rollback.
 
     It is 0, unless dynamicStableScale has shrunk the stable ReplicaSet. Then the weight falls only

@@ -14,7 +14,7 @@ _DEFAULT_DELAY_SECONDS = 30
 """Argo Rollouts' default for scaleDownDelaySeconds and abortScaleDownDelaySeconds."""
 
 
-class SetSize(Record):
+class ReplicaSetCounts(Record):
     """The pod counts of one ReplicaSet of a Rollout."""
 
     hash: str
@@ -58,28 +58,28 @@ class UpdateState(Record):
     """Whether the preview of blue-green is over, so that the new ReplicaSet may get all pods."""
 
 
-class SyncState(Record):
+class ObservedRollout(Record):
     """A Rollout and its ReplicaSets at the start of one sync."""
 
     item: ArgoRollout
     state: UpdateState
-    sets: tuple[SetSize, ...]
+    sets: tuple[ReplicaSetCounts, ...]
     """All ReplicaSets of the Rollout, the oldest first."""
-    new: SetSize
+    new: ReplicaSetCounts
     """The ReplicaSet that has the Rollout's template."""
 
     @property
-    def stable(self) -> SetSize | None:
+    def stable(self) -> ReplicaSetCounts | None:
         """The stable ReplicaSet, which may also be the new one; None if there is none."""
         return next((size for size in self.sets if size.hash == self.state.stable), None)
 
     @property
-    def older(self) -> list[SetSize]:
+    def older(self) -> list[ReplicaSetCounts]:
         """The ReplicaSets that are neither new nor stable, the oldest first."""
         return [size for size in self.sets if size.hash not in (self.new.hash, self.state.stable)]
 
     @property
-    def promoted(self) -> bool:
+    def is_promoted(self) -> bool:
         """Whether the ReplicaSet being rolled out is the stable one, so that no step is left."""
         return self.state.stable == self.state.current
 

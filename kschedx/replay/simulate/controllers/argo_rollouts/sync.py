@@ -17,11 +17,15 @@ from kschedx.model.api.workloads.argo_rollout import BlueGreenStrategy
 from kschedx.model.cluster.clock import Seconds
 from kschedx.replay.simulate.controllers.argo_rollouts.counts import (
     canary_counts,
-    enough_available,
+    has_enough_available,
+    is_step_reached,
     route_traffic,
-    step_reached,
 )
-from kschedx.replay.simulate.controllers.argo_rollouts.state import SetSize, SyncState, UpdateState
+from kschedx.replay.simulate.controllers.argo_rollouts.state import (
+    ObservedRollout,
+    ReplicaSetCounts,
+    UpdateState,
+)
 
 _MAX_SYNCS: Final = 10_000
 """The limit for the syncs with which `peak_pods` plays one update through."""
@@ -29,7 +33,7 @@ _LONGER_THAN_ANY_DELAY: Final = 2**32
 """A number of seconds above any scale-down delay, which is a 32-bit integer."""
 
 
-def restarted(observed: SyncState) -> UpdateState:
+def state_of_new_update(observed: ObservedRollout) -> UpdateState:
     """Return the state in which an update begins after its template or its steps have changed.
 
     As in Argo Rollouts, `past_preview` is not reset. So if an unfinished blue-green update was past
@@ -53,7 +57,7 @@ def _unpaused(state: UpdateState) -> UpdateState:
     return replace(state, paused_at=None, controller_pause=False)
 
 
-def _rollback_distance(observed: SyncState) -> int:
+def _rollback_distance(observed: ObservedRollout) -> int:
     """Return how many ReplicaSets before the stable one the "new" one was created.
 
     That is above 0 only if the Rollout has returned to an earlier template.
@@ -64,7 +68,7 @@ def _rollback_distance(observed: SyncState) -> int:
     return max(observed.sets.index(stable) - observed.sets.index(observed.new), 0)
 
 
-def _in_rollback_window(observed: SyncState) -> bool:
+def _in_rollback_window(observed: ObservedRollout) -> bool:
     """Whether the update is a rollback that `spec.rollbackWindow` lets skip steps and pauses."""
     window = observed.item.spec.rollback_window
     return window is not None and 0 < _rollback_distance(observed) <= window.revisions
@@ -78,7 +82,12 @@ class Sync:
     """
 
     def __init__(
-        self, observed: SyncState, deadlines: dict[str, Seconds], now: Seconds, *, goes_on: bool
+        self,
+        observed: ObservedRollout,
+        deadlines: dict[str, Seconds],
+        now: Seconds,
+        *,
+        goes_on: bool,
     ) -> None:
         """Prepare a sync.
 
@@ -107,7 +116,7 @@ class Sync:
 
     # Both strategies
 
-    def _scale(self, size: SetSize, replicas: int) -> bool:
+    def _scale(self, size: ReplicaSetCounts, replicas: int) -> bool:
         """Plan to scale a ReplicaSet to `replicas`, and return whether that is a change."""
         if replicas == size.replicas:
             return False
@@ -153,7 +162,7 @@ class Sync:
             self.deadlines[new.hash] = self.now + self.observed.abort_delay
         return False
 
-    def _gets_traffic(self, size: SetSize) -> bool:
+    def _gets_traffic(self, size: ReplicaSetCounts) -> bool:
         """Whether a Service or the router points to this ReplicaSet."""
         before = self.observed.state
         hashes = [self.state.canary_service, self.state.active_service, before.active_service]
@@ -162,7 +171,9 @@ class Sync:
             hashes.append(before.weights.stable.pod_template_hash)
         return size.hash in hashes
 
-    def _size_with_delay(self, size: SetSize, newer_waiting: int, size_meanwhile: int) -> int:
+    def _size_with_delay(
+        self, size: ReplicaSetCounts, newer_waiting: int, size_meanwhile: int
+    ) -> int:
         """Return the next size of an old ReplicaSet to which scaleDownDelaySeconds applies.
 
         The first call starts the delay and keeps the size. Later calls return `size_meanwhile`, and
@@ -235,10 +246,10 @@ class Sync:
         replicas = self.item.replicas
         if observed.stable is None:
             return True  # the first version of a Rollout takes no steps
-        has_all_pods = observed.new.available >= replicas or enough_available(
+        has_all_pods = observed.new.available >= replicas or has_enough_available(
             observed, observed.new, replicas
         )
-        has_no_step_left = observed.promoted or self.state.step >= len(self.item.canary.steps)
+        has_no_step_left = observed.is_promoted or self.state.step >= len(self.item.canary.steps)
         return has_all_pods and has_no_step_left and not self.state.abort
 
     def _step_is_done(self) -> bool:
@@ -246,10 +257,10 @@ class Sync:
         assert step is not None
         if step.pause is not None:
             return self._pause_is_over(step.pause.seconds)
-        if step.scales:
-            return step_reached(self.observed, self.state.weights)
+        if step.changes_scale:
+            return is_step_reached(self.observed, self.state.weights)
         # An analysis, experiment or plugin is assumed to succeed at once, if the update goes on.
-        return self.goes_on or not step.tests
+        return self.goes_on or not step.waits_for_result
 
     def _scale_canary(self) -> bool:
         """Scale the stable ReplicaSet, or else the new one, or else the older ones.
@@ -284,12 +295,16 @@ class Sync:
         waiting_sets = 0
         for untrimmed in reversed(observed.older):  # the newest first
             size = replace(untrimmed, replicas=min(untrimmed.available, untrimmed.replicas))
-            if spare <= 0 or not size.replicas or (canary.routed and self._gets_traffic(size)):
+            if (
+                spare <= 0
+                or not size.replicas
+                or (canary.has_traffic_routing and self._gets_traffic(size))
+            ):
                 continue
             # With a router, a ReplicaSet without traffic can lose all its pods at once.
-            new_size = 0 if canary.routed else max(size.replicas - spare, 0)
-            may_be_delayed = observed.promoted or size.hash in self.deadlines
-            if canary.routed and may_be_delayed and not canary.dynamic_stable_scale:
+            new_size = 0 if canary.has_traffic_routing else max(size.replicas - spare, 0)
+            may_be_delayed = observed.is_promoted or size.hash in self.deadlines
+            if canary.has_traffic_routing and may_be_delayed and not canary.dynamic_stable_scale:
                 new_size = self._size_with_delay(size, waiting_sets, size.replicas)
                 waiting_sets += 1
             self._scale(size, new_size)
@@ -335,7 +350,7 @@ class Sync:
     def _is_fast_tracked(self) -> bool:
         """Whether a blue-green update needs no pause: it is a rollback, or is fully promoted."""
         observed = self.observed
-        if observed.promoted or _in_rollback_window(observed) or observed.state.promote_full:
+        if observed.is_promoted or _in_rollback_window(observed) or observed.state.promote_full:
             return True
         # A rollback to a ReplicaSet whose pods still wait for their scale-down needs none either.
         awaits_scale_down = self.deadlines.get(observed.new.hash, self.now) > self.now
@@ -374,7 +389,7 @@ class _PlayedUpdate(NamedTuple):
     completes: bool
 
 
-def peak_pods(start: SyncState) -> int:
+def peak_pods(start: ObservedRollout) -> int:
     """Return the fewest pods that must fit at once for the rest of an update to complete."""
     # An update may complete although some pods that it asks for stay Pending for a while. So this
     # is a binary search between the Rollout's replicas and what it uses with unlimited room.
@@ -387,7 +402,7 @@ def peak_pods(start: SyncState) -> int:
     return least + bisect_left(range(least, most), x=True, key=completes_with)
 
 
-def _play_update(observed: SyncState, room: int | None) -> _PlayedUpdate:
+def _play_update(observed: ObservedRollout, room: int | None) -> _PlayedUpdate:
     """Sync until nothing changes, in a cluster with room for `room` pods; None is no limit.
 
     A pod that has room is available at once, and each pause is ended at once.
@@ -402,20 +417,20 @@ def _play_update(observed: SyncState, room: int | None) -> _PlayedUpdate:
         sizes = {size.hash: size.replicas for size in observed.sets} | dict(sync.writes)
         sets = _start_pods(observed.sets, sizes, room)
         new = next(size for size in sets if size.hash == observed.new.hash)
-        after = SyncState(observed.item, replace(sync.state, paused_at=None), sets, new)
+        after = ObservedRollout(observed.item, replace(sync.state, paused_at=None), sets, new)
         if after == observed:
             # Only a planned scale-down can still change anything, so skip to after it.
             if all(deadline <= now for deadline in deadlines.values()):
                 break
             now += _LONGER_THAN_ANY_DELAY
         observed = after
-    completes = observed.promoted and observed.new.available >= observed.item.replicas
+    completes = observed.is_promoted and observed.new.available >= observed.item.replicas
     return _PlayedUpdate(most_pods, completes)
 
 
 def _start_pods(
-    sets: tuple[SetSize, ...], sizes: dict[str, int], room: int | None
-) -> tuple[SetSize, ...]:
+    sets: tuple[ReplicaSetCounts, ...], sizes: dict[str, int], room: int | None
+) -> tuple[ReplicaSetCounts, ...]:
     """Return the ReplicaSets with their new `sizes`, after the pods that have room have started."""
     running = {size.hash: min(size.available, sizes[size.hash]) for size in sets}
     capacity = sum(sizes.values()) if room is None else room
@@ -425,5 +440,5 @@ def _start_pods(
         started = min(replicas - running[set_hash], free)
         free -= started
         available = running[set_hash] + started
-        new_sets.append(SetSize(set_hash, replicas, available, existing=replicas))
+        new_sets.append(ReplicaSetCounts(set_hash, replicas, available, existing=replicas))
     return tuple(new_sets)

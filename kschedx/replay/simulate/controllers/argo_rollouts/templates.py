@@ -26,7 +26,7 @@ from kschedx.model.cluster.placement import HOSTNAME
 from kschedx.model.snapshot.admission.defaults import template_defaults
 
 
-def set_template(item: ArgoRollout, revision: str, stable: str) -> PodTemplate:
+def replica_set_template(item: ArgoRollout, revision: str, stable: str) -> PodTemplate:
     """Return the pod template for the ReplicaSet of the Rollout's present template.
 
     `revision` is the hash of that ReplicaSet. `stable` is the hash of the stable ReplicaSet, or
@@ -59,7 +59,7 @@ def set_template(item: ArgoRollout, revision: str, stable: str) -> PodTemplate:
     return PodTemplate(metadata=metadata, spec=spec)
 
 
-def comparable(template: PodTemplate, item: ArgoRollout) -> PodTemplate:
+def comparable_template(template: PodTemplate, item: ArgoRollout) -> PodTemplate:
     """Return a template in a form that is equal for a Rollout and for the ReplicaSet made from it.
 
     The controller adds labels and an anti-affinity term. The API server adds defaults and rewrites

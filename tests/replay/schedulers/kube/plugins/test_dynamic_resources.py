@@ -102,7 +102,7 @@ def test_device_search_counts_the_steps_that_it_skips(
     ends = []
     for least in (1, 10**9):
         monkeypatch.setattr(device_search, "_MIN_STEPS_TO_CACHE", least)
-        search = state.search(state.wanted, view.nodes["n1"], 10**9)
+        search = state.new_search(state.unallocated_claims, view.nodes["n1"], 10**9)
         ends.append((search.run(), search.steps))
 
     assert [found for found, _ in ends] == [False, False]

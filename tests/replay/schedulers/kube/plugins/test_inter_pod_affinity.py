@@ -17,13 +17,13 @@ from kschedx.replay.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.replay.engine.causes.neighbours import (
     AffinityLabelMissing,
     AffinityUnreadable,
-    NoPodToBeNear,
-    PodToBeApartFrom,
+    PodAffinityNotMet,
+    PodAntiAffinityConflict,
     RepelledByPod,
 )
 from kschedx.replay.engine.plugin import CycleError
 from kschedx.replay.schedulers.kube.plugins.inter_pod_affinity import InterPodAffinity
-from kschedx.replay.schedulers.kube.wording import text_of
+from kschedx.replay.schedulers.kube.wording import scheduler_message
 from tests.builders import cluster, node, pod, snapshot
 
 ZONE = "topology.kubernetes.io/zone"
@@ -81,7 +81,7 @@ def verdicts(
     return {name: tuple(rule.filter(prepared.state, on)) for name, on in view.nodes.items()}
 
 
-def lonely(domain: str, **facts: Any) -> NoPodToBeNear:
+def lonely(domain: str, **facts: Any) -> PodAffinityNotMet:
     whole: dict[str, Any] = {
         "topology_key": ZONE,
         "domain": domain,
@@ -90,10 +90,10 @@ def lonely(domain: str, **facts: Any) -> NoPodToBeNear:
         "terms": 1,
         "elsewhere": True,
     }
-    return NoPodToBeNear(**{**whole, **facts})
+    return PodAffinityNotMet(**{**whole, **facts})
 
 
-def apart(domain: str, name: str, **facts: Any) -> PodToBeApartFrom:
+def apart(domain: str, name: str, **facts: Any) -> PodAntiAffinityConflict:
     whole: dict[str, Any] = {
         "topology_key": ZONE,
         "domain": domain,
@@ -101,7 +101,7 @@ def apart(domain: str, name: str, **facts: Any) -> PodToBeApartFrom:
         "pod": f"default/{name}",
         "count": 1,
     }
-    return PodToBeApartFrom(**{**whole, **facts})
+    return PodAntiAffinityConflict(**{**whole, **facts})
 
 
 def repelled(domain: str, name: str, **facts: Any) -> RepelledByPod:
@@ -412,7 +412,7 @@ def test_invalid_affinity_is_rejected_by_prefilter_or_fails_prescore(name: str) 
     reason = AffinityUnreadable(complaint)
 
     assert plugin().prepare(waiting, view).rejects == (reason,)
-    assert text_of(reason, Release(35)) == f"parsing pod: {complaint}"
+    assert scheduler_message(reason, Release(35)) == f"parsing pod: {complaint}"
     with pytest.raises(CycleError) as error:
         plugin().prepare_score(waiting, view, [])
     assert str(error.value) == (
@@ -422,7 +422,7 @@ def test_invalid_affinity_is_rejected_by_prefilter_or_fails_prescore(name: str) 
 
 def rejection_text(waiting: Any, view: ClusterView, minor: int) -> str:
     (reason,) = plugin(minor).prepare(waiting, view).rejects
-    return text_of(reason, Release(minor))
+    return scheduler_message(reason, Release(minor))
 
 
 def test_parse_errors_use_the_wording_of_the_version() -> None:
@@ -550,7 +550,9 @@ def test_incrementally_updated_state_equals_a_fresh_state(
             fresh = () if again.skip else tuple(rule.filter(again.state, on))
             reasons = tuple(rule.filter(state, on))
             assert facts(reasons) == facts(fresh)
-            named = {r.pod for r in reasons if isinstance(r, PodToBeApartFrom | RepelledByPod)}
+            named = {
+                r.pod for r in reasons if isinstance(r, PodAntiAffinityConflict | RepelledByPod)
+            }
             assert named <= {each.key for other in view.nodes.values() for each in other.pods}
 
 

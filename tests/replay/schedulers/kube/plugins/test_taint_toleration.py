@@ -6,7 +6,7 @@ from kschedx.model.api.release import Release, parse_release
 from kschedx.replay.engine.causes.placement import UntoleratedTaint
 from kschedx.replay.engine.traces import PluginResult
 from kschedx.replay.schedulers.kube.plugins.taint_toleration import TaintToleration
-from kschedx.replay.schedulers.kube.wording import texts_of
+from kschedx.replay.schedulers.kube.wording import scheduler_messages
 from tests.builders import cluster, node, pod, rejections, scores
 
 RULE = TaintToleration.from_args({}, Release())
@@ -105,7 +105,9 @@ def test_comparison_operators_tolerate_if_their_gate_is_on(
 def test_scheduler_message_names_one_taint_per_node(version: str, text: str) -> None:
     found = (untolerated("a", "1"), untolerated("c", first=("a", "1")))
 
-    assert texts_of(PluginResult("TaintToleration", found), parse_release(version)) == [text]
+    assert scheduler_messages(PluginResult("TaintToleration", found), parse_release(version)) == [
+        text
+    ]
 
 
 def test_fewer_soft_taints_score_higher() -> None:

@@ -24,8 +24,8 @@ from kschedx.model.api.selectors import (
     Selector,
     SelectorError,
     from_labels,
-    parse,
-    shared,
+    intern_selector,
+    parse_label_selector,
 )
 from kschedx.model.api.workloads.replicaset import ReplicaSet, ReplicationController
 from kschedx.model.api.workloads.statefulset import StatefulSet
@@ -40,9 +40,9 @@ from kschedx.model.snapshot.snapshot import Snapshot
 
 DO_NOT_SCHEDULE: Final = "DoNotSchedule"
 SCHEDULE_ANYWAY: Final = "ScheduleAnyway"
-SYSTEM: Final = "System"
+SYSTEM_DEFAULTING: Final = "System"
 """The `defaultingType` that selects the built-in `SYSTEM_DEFAULTS`."""
-LIST: Final = "List"
+LIST_DEFAULTING: Final = "List"
 """The `defaultingType` that selects the profile's `defaultConstraints`."""
 SYSTEM_DEFAULTS: Final = (
     TopologySpreadConstraint(max_skew=3, topology_key=HOSTNAME, when_unsatisfiable=SCHEDULE_ANYWAY),
@@ -73,7 +73,7 @@ class SpreadConstraint(Record):
     """Whether only nodes that match the pod's node affinity and nodeSelector are counted."""
     honors_taints: bool = False
     """Whether only nodes whose taints the pod tolerates are counted."""
-    slot: int = 0
+    counts_index: int = 0
     """The index of this constraint in the list that holds the pod counts per domain.
 
     Before Kubernetes 1.33, constraints with the same topology key share one index.
@@ -84,7 +84,7 @@ class SpreadConstraint(Record):
     Before 1.38, it counts no pods.
     """
 
-    def counts(
+    def includes_node(
         self, node: NodeView, tolerations: Sequence[Toleration], required: RequiredNodeAffinity
     ) -> bool:
         """Return whether the node, and the pods on it, take part in this constraint's counts.
@@ -148,8 +148,11 @@ def spread_constraints(
     for index, parsed in enumerate(constraints):
         # Before 1.33, upstream keeps one count per topology key, not one per constraint.
         slot = index if release.minor >= 33 else keys.index(parsed.topology_key)
-        # Selectors are compared by identity. `shared` makes equal ones usable as cache keys.
-        numbered.append(replace(parsed, selector=shared(parsed.selector), slot=slot))
+        # Selectors are compared by identity. `intern_selector` makes equal ones usable as cache
+        # keys.
+        numbered.append(
+            replace(parsed, selector=intern_selector(parsed.selector), counts_index=slot)
+        )
     return tuple(numbered)
 
 
@@ -157,7 +160,7 @@ def _parse_constraint(
     constraint: TopologySpreadConstraint, labels: Mapping[str, str], release: Release
 ) -> SpreadConstraint:
     """Parse a constraint for a pod with these labels. Raises SelectorError."""
-    selector = parse(constraint.label_selector)
+    selector = parse_label_selector(constraint.label_selector)
     if release.enabled("MatchLabelKeysInPodTopologySpread"):
         # `matchLabelKeys` narrows the selector to the pods with this pod's values of those labels.
         pod_values = {key: labels[key] for key in constraint.match_label_keys if key in labels}
@@ -214,13 +217,13 @@ def _selector_of(controller: Workload | None) -> Selector:
     if controller is None:
         return EVERYTHING
     try:
-        selector = parse(controller.selector)
+        selector = parse_label_selector(controller.selector)
     except SelectorError:
         return EVERYTHING
     return EVERYTHING if selector is NOTHING else selector
 
 
-def unread_kind(pod: PodView, snapshot: Snapshot) -> str:
+def missing_kind_for_defaults(pod: PodView, snapshot: Snapshot) -> str:
     """Return a kind of object, such as "Service", that is needed but not in the snapshot.
 
     Default spread constraints need the Services and the pod's controller to build their selector.
@@ -232,16 +235,16 @@ def unread_kind(pod: PodView, snapshot: Snapshot) -> str:
     return ""
 
 
-def invalid_defaults(kind: str, constraints: Sequence[TopologySpreadConstraint]) -> str:
+def default_constraints_error(kind: str, constraints: Sequence[TopologySpreadConstraint]) -> str:
     """Return why the scheduler would reject these PodTopologySpread arguments, or "".
 
     `kind` is the `defaultingType`, and `constraints` are the `defaultConstraints`.
     Upstream: ValidatePodTopologySpreadArgs.
     """
-    if kind not in (SYSTEM, LIST):
-        return f"defaultingType: {kind!r} is neither {SYSTEM} nor {LIST}"
-    if kind == SYSTEM and constraints:
-        return f"defaultingType: {SYSTEM} goes with no defaultConstraints"
+    if kind not in (SYSTEM_DEFAULTING, LIST_DEFAULTING):
+        return f"defaultingType: {kind!r} is neither {SYSTEM_DEFAULTING} nor {LIST_DEFAULTING}"
+    if kind == SYSTEM_DEFAULTING and constraints:
+        return f"defaultingType: {SYSTEM_DEFAULTING} goes with no defaultConstraints"
     seen: set[tuple[str, str]] = set()
     for index, constraint in enumerate(constraints):
         problem = _default_constraint_error(constraint)

@@ -3,7 +3,7 @@
 A domain is one value of the key, such as one zone. With 3 matching pods in zone a, 1 in zone b and
 a `maxSkew` of 1, a DoNotSchedule constraint rejects the nodes in zone a. The count in the emptiest
 domain is the "global minimum". ScheduleAnyway constraints only lower the scores of fuller domains.
-The counts are kept in a list, in which each constraint has an index, its `slot`.
+The counts are kept in a list, in which each constraint has an index, its `counts_index`.
 
 Upstream: plugins/podtopologyspread/plugin.go, filtering.go, scoring.go (v1.35.4), PreFilter,
 Filter, AddPod, RemovePod, PreScore, Score, NormalizeScore, criticalPaths, TpValueToMatchNum.
@@ -20,7 +20,7 @@ from typing import Any, ClassVar, Final, Self
 
 from kschedx.base.caching import LazyDict
 from kschedx.base.record import Record, cached_property, replace
-from kschedx.model.api.plugin_args import PodTopologySpreadArgs, read_args, unusable_args
+from kschedx.model.api.plugin_args import PodTopologySpreadArgs, invalid_args_error, read_args
 from kschedx.model.api.pod import Toleration, TopologySpreadConstraint
 from kschedx.model.api.release import Release
 from kschedx.model.api.selectors import NOTHING, SelectorError
@@ -43,16 +43,16 @@ from kschedx.replay.schedulers.kube.plugin import KubePlugin
 from kschedx.replay.schedulers.kube.plugins.pod_topology_spread.constraints import (
     DO_NOT_SCHEDULE,
     SCHEDULE_ANYWAY,
-    SYSTEM,
+    SYSTEM_DEFAULTING,
     SYSTEM_DEFAULTS,
     SpreadConstraint,
+    default_constraints_error,
     has_all_keys,
-    invalid_defaults,
+    missing_kind_for_defaults,
     spread_constraints,
-    unread_kind,
 )
 
-NO_DOMAIN: Final = 2**31 - 1
+MINIMUM_WITHOUT_DOMAINS: Final = 2**31 - 1
 """The global minimum of a constraint without domains: the largest int32, as upstream."""
 
 
@@ -85,7 +85,7 @@ class DomainCounts:
             if domain not in self._changes:
                 candidates.append((count, domain))
                 break
-        self.minimum, self.minimum_domain = min(candidates, default=(NO_DOMAIN, ""))
+        self.minimum, self.minimum_domain = min(candidates, default=(MINIMUM_WITHOUT_DOMAINS, ""))
 
     def count(self, domain: str) -> int:
         return self._base.get(domain, 0) + self._changes.get(domain, 0)
@@ -103,7 +103,7 @@ class SpreadState(Record, dict=True):
     """The pod's nodeSelector and required node affinity, which may limit the nodes that count."""
     constraints: tuple[SpreadConstraint, ...]
     counts: tuple[DomainCounts, ...] = ()
-    """The number of matching pods in each domain, at each constraint's `slot`."""
+    """The number of matching pods in each domain, at each constraint's `counts_index`."""
 
     @classmethod
     def of(
@@ -136,9 +136,13 @@ class SpreadState(Record, dict=True):
         for constraint in self.constraints:
             matches = constraint.selector.matches
             difference = sum(sign for sign, pod in changes if matches(pod.labels))
-            if difference and constraint.counts(node, self.pod.pod.spec.tolerations, self.required):
+            if difference and constraint.includes_node(
+                node, self.pod.pod.spec.tolerations, self.required
+            ):
                 domain = node.labels[constraint.topology_key]
-                counts[constraint.slot] = counts[constraint.slot].with_change(domain, difference)
+                counts[constraint.counts_index] = counts[constraint.counts_index].with_change(
+                    domain, difference
+                )
         return self if tuple(counts) == self.counts else replace(self, counts=tuple(counts))
 
     def problems(self, labels: Mapping[str, str]) -> tuple[Cause, ...]:
@@ -158,7 +162,7 @@ class SpreadState(Record, dict=True):
     def _violations(self, labels: Mapping[str, str]) -> Iterator[Cause]:
         first_outcome: FilterResult | None = None
         for constraint in self.constraints:
-            cause = self._check_constraint(constraint, self.counts[constraint.slot], labels)
+            cause = self._check_constraint(constraint, self.counts[constraint.counts_index], labels)
             if cause is None:
                 continue
             # Upstream stops at the first violation. Further ones are reported only if they are of
@@ -204,7 +208,7 @@ _SpreadRules = tuple[tuple[SpreadConstraint, ...], tuple[Toleration, ...], Requi
 def _count_pods(
     cluster: ClusterView, namespace: str, rules: _SpreadRules
 ) -> tuple[DomainCounts, ...]:
-    """Count the matching pods in each domain, at each constraint's `slot`.
+    """Count the matching pods in each domain, at each constraint's `counts_index`.
 
     A node is skipped if it lacks one of the topology keys, or if `nodeAffinityPolicy` or
     `nodeTaintsPolicy` excludes it.
@@ -217,7 +221,7 @@ def _count_pods(
     )
     counts = [dict.fromkeys(domains, 0) for domains in domains_by_slot]
     for index, constraint in enumerate(constraints):
-        by_domain = counts[constraint.slot]
+        by_domain = counts[constraint.counts_index]
         for node_name, count in constraint.count_matching(namespace, cluster).items():
             domain = domains_by_node[node_name].get(index)
             if domain is not None:
@@ -228,7 +232,7 @@ def _count_pods(
 def _find_topology(
     cluster: ClusterView, rules: _SpreadRules
 ) -> tuple[list[list[str]], Mapping[str, Mapping[int, str]]]:
-    """Return the domains at each `slot`, and the domains in which each node's pods are counted.
+    """Return the domains at each `counts_index`, and those in which each node's pods count.
 
     The second result maps a node's name to {index of a constraint: domain}. It leaves out the
     constraints for which the node does not count, and is computed for each node on first use.
@@ -243,8 +247,8 @@ def _find_topology(
         # If several constraints share a slot, only the last one counts the node's pods.
         index_by_slot = {}
         for index, constraint in enumerate(constraints):
-            if constraint.counts(node, tolerations, node_affinity):
-                index_by_slot[constraint.slot] = index
+            if constraint.includes_node(node, tolerations, node_affinity):
+                index_by_slot[constraint.counts_index] = index
         return {
             index: node.labels[constraints[index].topology_key] for index in index_by_slot.values()
         }
@@ -253,26 +257,26 @@ def _find_topology(
 
 
 def _list_domains(cluster: ClusterView, rules: _SpreadRules) -> list[list[str]]:
-    """Return the domains that count for a pod's constraints, at each constraint's `slot`.
+    """Return the domains that count for a pod's constraints, at each constraint's `counts_index`.
 
     A domain may be listed more than once.
     """
     constraints, tolerations, node_affinity = rules
-    slots = {constraint.slot for constraint in constraints}
+    slots = {constraint.counts_index for constraint in constraints}
     domains: list[list[str]] = [[] for _ in slots]
     nodes: Iterable[NodeView]
-    if node_affinity.keys is None:  # the affinity depends on node names
+    if node_affinity.label_keys is None:  # the affinity depends on node names
         nodes = cluster.nodes.values()
     else:
         # One node stands for all that have the same taints and the same values of these labels.
-        keys = node_affinity.keys.union(constraint.topology_key for constraint in constraints)
+        keys = node_affinity.label_keys.union(constraint.topology_key for constraint in constraints)
         nodes = (example for example, _ in cluster.group_alike_nodes(keys))
     for node in nodes:
         if not has_all_keys(node, constraints):
             continue
         for constraint in constraints:
-            if constraint.counts(node, tolerations, node_affinity):
-                domains[constraint.slot].append(node.labels[constraint.topology_key])
+            if constraint.includes_node(node, tolerations, node_affinity):
+                domains[constraint.counts_index].append(node.labels[constraint.topology_key])
     return domains
 
 
@@ -281,7 +285,7 @@ class SpreadScores(Record):
 
     constraints: tuple[SpreadConstraint, ...]
     counts: tuple[Mapping[str, int], ...]
-    """The number of matching pods in each domain, at each constraint's `slot`."""
+    """The number of matching pods in each domain, at each constraint's `counts_index`."""
     weights: tuple[float, ...]
     """The weight of each constraint. A topology key with more domains weighs more."""
     ignored: frozenset[str]
@@ -303,7 +307,7 @@ class SpreadScores(Record):
 
         With `all_keys`, only nodes that have all topology keys are counted and scored.
         """
-        slots = {constraint.slot for constraint in constraints}
+        slots = {constraint.counts_index for constraint in constraints}
         counts: list[dict[str, int]] = [{} for _ in slots]
         scored = [node for node in nodes if not all_keys or has_all_keys(node, constraints)]
         domain_counts = _add_domains(constraints, scored, counts)
@@ -317,13 +321,13 @@ class SpreadScores(Record):
         }
         matching = tuple(counts_by_selector[constraint.selector] for constraint in constraints)
         for constraint, by_node in zip(constraints, matching, strict=True):
-            domains = counts[constraint.slot]
+            domains = counts[constraint.counts_index]
             for name, count in by_node.items():
                 node = cluster.nodes[name]
                 if all_keys and not has_all_keys(node, constraints):
                     continue
                 domain = node.labels.get(constraint.topology_key, "")
-                if domain in domains and constraint.counts(
+                if domain in domains and constraint.includes_node(
                     node, pod.pod.spec.tolerations, node_affinity
                 ):
                     domains[domain] += count
@@ -350,7 +354,7 @@ def _add_domains(
                 # Each node is its own domain. Its pods are counted in `SpreadScores.matching`.
                 sizes[index] += 1
                 continue
-            domains = counts[constraint.slot]
+            domains = counts[constraint.counts_index]
             domain = node.labels.get(constraint.topology_key, "")
             if domain not in domains:
                 domains[domain] = 0
@@ -380,12 +384,13 @@ class PodTopologySpread(KubePlugin, FilterPlugin, ScorePlugin):
     @classmethod
     def from_args(cls, args: Mapping[str, Any], release: Release) -> Self:
         parsed = read_args(PodTopologySpreadArgs, cls.name, args)
-        defaulting_type = parsed.defaulting_type or SYSTEM
-        problem = invalid_defaults(defaulting_type, parsed.default_constraints)
+        defaulting_type = parsed.defaulting_type or SYSTEM_DEFAULTING
+        problem = default_constraints_error(defaulting_type, parsed.default_constraints)
         if problem:
-            raise unusable_args(cls.name, problem)
+            raise invalid_args_error(cls.name, problem)
         return cls(
-            release, SYSTEM_DEFAULTS if defaulting_type == SYSTEM else parsed.default_constraints
+            release,
+            SYSTEM_DEFAULTS if defaulting_type == SYSTEM_DEFAULTING else parsed.default_constraints,
         )
 
     def reads(self, pod: PodView) -> Reads:
@@ -426,7 +431,7 @@ class PodTopologySpread(KubePlugin, FilterPlugin, ScorePlugin):
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
         if not pod.pod.spec.topology_spread_constraints and self._rejects_by_default:
-            missing_kind = unread_kind(pod, cluster.snapshot)
+            missing_kind = missing_kind_for_defaults(pod, cluster.snapshot)
             if missing_kind:
                 needed_for = "the selector of the default spread constraints"
                 return Prepared(rejects=(SnapshotLacks(missing_kind, needed_for),))
@@ -495,7 +500,7 @@ class PodTopologySpread(KubePlugin, FilterPlugin, ScorePlugin):
             if constraint.topology_key == HOSTNAME:
                 count = state.matching[index].get(node.name, 0)
             else:
-                count = state.counts[constraint.slot][domain]
+                count = state.counts[constraint.counts_index][domain]
             # Adding `maxSkew` makes differences in the count matter less for a lenient constraint.
             score += count * state.weights[index] + float(constraint.max_skew - 1)
         return _go_round(score)

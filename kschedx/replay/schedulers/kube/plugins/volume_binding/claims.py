@@ -21,7 +21,14 @@ from typing import Final, Self
 from kschedx.base.record import Record
 from kschedx.model.api.quantity import STORAGE, to_whole_units
 from kschedx.model.api.release import Release
-from kschedx.model.api.selectors import IN, NodeTerm, Requirement, Selector, SelectorError, parse
+from kschedx.model.api.selectors import (
+    IN,
+    NodeTerm,
+    Requirement,
+    Selector,
+    SelectorError,
+    parse_label_selector,
+)
 from kschedx.model.api.storage import (
     NO_PROVISIONER,
     SELECTED_NODE,
@@ -34,9 +41,9 @@ from kschedx.model.api.storage import (
     TopologySelectorTerm,
 )
 from kschedx.model.cluster.claims import (
-    Matches,
-    MatchFinder,
+    MatchingVolumes,
     StaticVolume,
+    VolumeMatcher,
     parse_terms,
     satisfies_volume_affinity,
     storage_bytes,
@@ -126,7 +133,7 @@ class BoundClaims(Record):
     """A pod's bound claims, with the CSINodes that show where in-tree plugins have migrated."""
 
     claims: Sequence[BoundClaim]
-    nodes: Mapping[str, CSINode] | None
+    csi_nodes: Mapping[str, CSINode] | None
     """The CSINodes by name; None if the snapshot does not include them."""
     release: Release
 
@@ -183,8 +190,8 @@ class BoundClaims(Record):
         """
         if volume.plugin is None:
             return False
-        if self.nodes is not None:
-            return migrated_on(volume.plugin, self.nodes.get(node.name), self.release)
+        if self.csi_nodes is not None:
+            return migrated_on(volume.plugin, self.csi_nodes.get(node.name), self.release)
         if volume.error:
             return None
         usable_in_tree = satisfies_volume_affinity(volume.terms, node.labels)
@@ -217,7 +224,7 @@ class Provisioning(Record):
     """The CSIStorageCapacities of the class; None if the snapshot does not include that kind."""
 
     @property
-    def possible(self) -> bool:
+    def has_provisioner(self) -> bool:
         """Whether the class has a provisioner, and so can create new volumes at all."""
         return self.storage_class.provisioner not in ("", NO_PROVISIONER)
 
@@ -290,7 +297,7 @@ def _parse_capacity(stored: CSIStorageCapacity) -> StorageCapacity | None:
     if largest is None or stored.node_topology is None:
         return None
     try:
-        selector = parse(stored.node_topology)
+        selector = parse_label_selector(stored.node_topology)
     except SelectorError:
         return None
     total = 0 if stored.capacity is None else to_whole_units(stored.capacity)
@@ -308,11 +315,11 @@ class WaitingClaim(Record):
     size_nano: int
     """The requested size in units of 10^-9 bytes, for exact comparisons."""
     size_bytes: int
-    sized: bool
+    has_size: bool
     """Whether the claim requests a size at all."""
     selected_node: str | None
     """The node for which a volume is already being provisioned; None if there is none yet."""
-    matches: Matches | None
+    matches: MatchingVolumes | None
     """The existing volumes that match the claim; None if the snapshot has no PersistentVolumes."""
     provisioning: Provisioning
     error: str = ""
@@ -336,10 +343,10 @@ def waiting_claims(
     if not claims:
         return
     has_volumes = snapshot.read(PersistentVolume)
-    finder = MatchFinder(snapshot.all(PersistentVolume).values(), minor) if has_volumes else None
+    finder = VolumeMatcher(snapshot.all(PersistentVolume).values(), minor) if has_volumes else None
     provisioners = _Provisioners(snapshot)
     for claim, storage_class in claims:
-        matches: Matches | None = None
+        matches: MatchingVolumes | None = None
         error = ""
         try:
             matches = finder.matches(claim) if finder is not None else None
@@ -351,7 +358,7 @@ def waiting_claims(
             storage_class=storage_class_name(claim),
             size_nano=storage_nano(requests),
             size_bytes=storage_bytes(requests),
-            sized=STORAGE in requests,
+            has_size=STORAGE in requests,
             selected_node=claim.metadata.annotations.get(SELECTED_NODE),
             matches=matches,
             provisioning=provisioners.provisioning(storage_class),
@@ -427,11 +434,15 @@ def _provision(claim: WaitingClaim, node: NodeView, chosen: ChosenVolumes) -> Ca
     provisioning = claim.provisioning
     # If PersistentVolumes were not read, an existing one might match, so no failure is certain.
     may_match_existing = claim.matches is None and claim.selected_node is None
-    if not provisioning.possible or not provisioning.allows(node.labels):
+    if not provisioning.has_provisioner or not provisioning.allows(node.labels):
         if may_match_existing:
             return SnapshotLacks("PersistentVolume", f"volumes of class {claim.storage_class}")
-        return _topology_cause(claim, node) if provisioning.possible else _no_volume_cause(claim)
-    if not claim.sized or provisioning.tracks_capacity is False:
+        return (
+            _topology_cause(claim, node)
+            if provisioning.has_provisioner
+            else _no_volume_cause(claim)
+        )
+    if not claim.has_size or provisioning.tracks_capacity is False:
         chosen.provisioned.append((claim, None))
         return None
     capacities = provisioning.capacities_for(node.labels)

@@ -18,7 +18,7 @@ from typing import Any, ClassVar, Final, Self
 
 from kschedx.base.record import Record, field
 from kschedx.model.api.node import Node
-from kschedx.model.api.plugin_args import VolumeBindingArgs, read_args, unusable_args
+from kschedx.model.api.plugin_args import VolumeBindingArgs, invalid_args_error, read_args
 from kschedx.model.api.release import Release
 from kschedx.model.api.selectors import SelectorError
 from kschedx.model.api.storage import (
@@ -52,7 +52,7 @@ from kschedx.replay.schedulers.kube.plugins.volume_binding.claims import (
     is_bound,
     waiting_claims,
 )
-from kschedx.replay.schedulers.kube.resource_scoring import utilization_shape
+from kschedx.replay.schedulers.kube.resource_scoring import parse_utilization_shape
 from kschedx.replay.schedulers.shared.utilization import UtilizationShape
 
 _PHASE_LOST: Final = "Lost"
@@ -90,12 +90,12 @@ class VolumeBinding(KubePlugin, ClaimFilter, ScorePlugin):
     def from_args(cls, args: Mapping[str, Any], release: Release) -> Self:
         settings = read_args(VolumeBindingArgs, cls.name, args)
         if settings.bind_timeout_seconds < 0:
-            raise unusable_args(cls.name, "bindTimeoutSeconds is negative")
+            raise invalid_args_error(cls.name, "bindTimeoutSeconds is negative")
         if not settings.shape:
             return cls(release)
         if not release.enabled("StorageCapacityScoring"):
-            raise unusable_args(cls.name, "shape needs feature gate StorageCapacityScoring")
-        return cls(release, utilization_shape(cls.name, settings.shape))
+            raise invalid_args_error(cls.name, "shape needs feature gate StorageCapacityScoring")
+        return cls(release, parse_utilization_shape(cls.name, settings.shape))
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
         claims: list[PersistentVolumeClaim] = []
@@ -147,7 +147,7 @@ class VolumeBinding(KubePlugin, ClaimFilter, ScorePlugin):
             binding_mode_is_unknown = (
                 not volume_name
                 and not snapshot.read(StorageClass)
-                and (name or claim.takes_default)
+                and (name or claim.uses_default_class)
             )
             if binding_mode_is_unknown:
                 problems.append(SnapshotLacks.named("StorageClass", name or "that is the default"))
@@ -223,7 +223,7 @@ class VolumeBinding(KubePlugin, ClaimFilter, ScorePlugin):
                     requested[claim.storage_class] += claim.size_bytes
                     # The claims of one class share its capacity, so that is not added up.
                     capacity[claim.storage_class] = available.total_bytes
-        scores = [self.shape.of(requested[name], capacity[name]) for name in requested]
+        scores = [self.shape.score_usage(requested[name], capacity[name]) for name in requested]
         if not scores:
             return 0
         return (2 * sum(scores) + len(scores)) // (2 * len(scores))
