@@ -341,6 +341,7 @@ class CheckReport(Report, kw_only=True):
 
         There are none without --fail-on risk. The doubts that --accept names are left out.
         """
+        # These objects have a finding that already says that it is unknown if they get their pods.
         reported = {finding.object for finding in self.findings if finding.leaves_unchecked}
         hidden = (name for name in self.not_checked if self.fail_on_risk and name not in reported)
         return without_accepted(_doubts_about(hidden), self.strictness.accepted)
@@ -414,6 +415,7 @@ class CheckReport(Report, kw_only=True):
     def _result_text(self) -> str:
         """The text that follows the verdict's word: what was found, and in how many workloads."""
         is_empty = not (self.checked or self.findings or self.not_checked)
+        # `coverage` is set if a repository was rendered, as opposed to plain manifests.
         if self.coverage and self.compared_to_base and is_empty:
             return "the change touches no workload."
         finding_counts = self._finding_counts_text
@@ -425,11 +427,8 @@ class CheckReport(Report, kw_only=True):
             no_problems = "no new problems" if self.compared_to_base else "no problems"
             workloads = format_count(len(self.checked), "workload")
             text = f"{finding_counts or no_problems} in {workloads}, {against_nodes}."
-            if (
-                finding_counts
-                and self.outcome is CheckOutcome.AT_RISK
-                and not self._uncertainty_text
-            ):
+            is_at_risk = finding_counts and self.outcome is CheckOutcome.AT_RISK
+            if is_at_risk and not self._uncertainty_text:  # that text says "may" already
                 text += " The change is at risk."
             if self.not_checked:
                 text += f" {unchecked_objects} not checked."

@@ -336,7 +336,8 @@ class Explanation(Record):
         gets_room = only_waits or (self.scale_up is not None and self.scale_up.adds)
         if not gets_room:
             return False
-        # If the waiting was simulated, every waiting pod of the workload must get a node.
+        # If the waiting was simulated, every waiting pod of the workload must get a node. A
+        # simulation that may differ from the cluster (`not_checked`) does not count.
         outcome = self.waiting_outcome
         if outcome is not None and not outcome.not_checked and outcome.placed != outcome.waiting:
             return False
@@ -369,6 +370,7 @@ class Explanation(Record):
         yield from self._paragraphs_on_other_pods()
         if self.scheduler_message:
             yield Topic.SCHEDULER, self.scheduler_message
+        # `agreement` compares that message with the one that the real scheduler has `recorded`.
         if self.agreement is not None and self.agreement.difference:
             differs = self.agreement.status is AgreementStatus.DIFFERS
             yield Topic.DIFFERS if differs else Topic.NOT_COMPARED, self.agreement.difference

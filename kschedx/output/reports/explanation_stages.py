@@ -6,6 +6,10 @@ what kschedx found by replaying the scheduler. `explain` does everything at once
 With thousands of Pending pods, most of that work would be wasted, because a report shows only the
 first pod of each group with equal causes. So every pod gets a cheap "outline" from `outline_of`,
 and only a pod that may be shown goes on to `with_summary` or `complete_outline`.
+
+Two kinds of pods get no results on nodes: those that were not `replayed`, because the snapshot
+lacks the nodes, and those that are `NO_LONGER_TRIED`, because they have a node, are being deleted
+or have finished. The `winners` of an attempt are the best nodes, and are empty if no node fits.
 """
 
 from __future__ import annotations

@@ -208,6 +208,7 @@ def _row_for_kueue_admission(admission: AdmissionExplanation) -> OverviewRow:
     diagnosis = admission.diagnosis
     # Workloads with the same cause already share one explanation, so each explanation normally
     # gets a row of its own. But a broken component, such as Kueue itself, is one cause for all.
+    # It shows as a "lead", a fact behind the diagnosis, that has an outlook of its own.
     broken_components = (lead.subject for lead in diagnosis.leads if lead.outlook)
     return OverviewRow(
         code=diagnosis.code,

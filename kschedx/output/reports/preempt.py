@@ -4,6 +4,11 @@ The "dry run" is the scheduler's test for one pod: on each node, it leaves out t
 priority and checks whether the pod then fits. The `outcome` comes from a longer simulation of all
 waiting pods of the workload. The "verdict" is the opening answer, such as "Yes: ..." or "No: ...".
 The fields and `@published` properties appear in JSON, except for the `Hidden` fields.
+
+Two inherited fields decide much. `winners` are the best nodes that the pod fits without evictions,
+and `held` has the reasons why the scheduler does not even try the pod. An `Outcome` counts the pods
+that were `waiting` and those that it has `placed`. If it is `not_checked`, it may differ from the
+cluster, and the verdict does not rest on its counts.
 """
 
 from collections.abc import Iterator, Sequence
@@ -256,6 +261,8 @@ class PreemptReport(PodReport, kw_only=True):
         if self.not_checked:
             return f"Not known: some rules for {self._subject} could not be checked."
         nomination = self.nomination_under_way
+        # `fits_after` says whether the pod fits its nominated node once the victims are gone. If it
+        # does not, but the dry run finds a node, the verdict comes from the dry run instead.
         if nomination is not None and (nomination.fits_after or not self._gets_node):
             count = len(nomination.victims)
             pods = format_count(count, "pod")
@@ -340,7 +347,8 @@ class PreemptReport(PodReport, kw_only=True):
             return f"Yes: Kueue {evicts} {victims} for {name}."
         if not admission.replayed_with or admission.diagnosis.code == "admission-not-checked":
             return f"Not known: {admission.message}"
-        answer = "No" if admission.finding else "Not needed"
+        is_blocked = admission.finding
+        answer = "No" if is_blocked else "Not needed"
         return f"{answer}: Kueue would evict nothing for {name}, as {admission.diagnosis.reason}."
 
     @property
@@ -509,6 +517,8 @@ def _describe_victims(outcome: Outcome, nominated: Sequence[str]) -> str:
     if not harm.most:
         return "no running pod"
     pods = format_range(harm.fewest, harm.most, format_count(harm.most, "pod"))
+    # `harm_range` is set if the order of events matters, and `evicted_instead` if the scheduler may
+    # choose other victims.
     is_one_node = len(nodes) == 1 and outcome.harm_range is None and not outcome.evicted_instead
     if is_one_node and nodes[0] in nominated:  # the scheduler may choose any nominated node
         return f"{pods} on {join_best_node_names(nominated)}"

@@ -106,6 +106,7 @@ class QueueRow(Record):
             # "Unknown" is Volcano's phase for a PodGroup that runs only in part.
             running=phases.get("Running", 0) + phases.get("Unknown", 0),
             waiting=phases.get("Inqueue", 0),
+            # "" counts the PodGroups that have no phase yet.
             pending=phases.get("Pending", 0) + phases.get("", 0),
             phases=phases,
         )

@@ -75,7 +75,7 @@ class ScoreReport(PodReport, kw_only=True):
         winners = join_names(self.winners, "or")
         if not self.winners:
             return self._message_without_winner()
-        if self.not_modelled:
+        if self.not_modelled:  # plugins that kschedx does not replay could change the winner
             not_replayed = not_replayed_clause(self.not_modelled)
             return f"{key}: undecided: {winners} would win, but {not_replayed}"
         if self.by_nomination:
@@ -90,7 +90,7 @@ class ScoreReport(PodReport, kw_only=True):
     def _message_without_winner(self) -> str:
         """Return the sentence that says why the pod gets no node."""
         key = self.pod.key
-        if self.held:
+        if self.held:  # the scheduler does not even try the pod
             return f"{key} is not scheduled: {'; '.join(cause.message for cause in self.held)}"
         if self.rejection:
             causes = "; ".join(cause.message for cause in self.rejection)

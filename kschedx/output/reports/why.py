@@ -171,6 +171,7 @@ class WhyReport(Report, kw_only=True):
         rejected = self.unreplaced_rejected_pods if self.workload is None else ()
         admissions = self.admissions
         if self._is_about_one_object:
+            # Once Kueue has reserved quota for the workload, it is not listed as a cause.
             admissions = tuple(admission for admission in admissions if not admission.has_quota)
         return overview_rows(self.shown_explanations, self.faulty_workloads, rejected, admissions)
 
@@ -320,7 +321,8 @@ class WhyReport(Report, kw_only=True):
         workload = self.workload
         if workload is None or not self.pod_count:
             return Settled.OUTLOOK
-        # Beside Pending pods, a fix for the workload itself is shown among the rows.
+        # Beside Pending pods, a fix for the workload itself is shown among the rows. Then only the
+        # verdict is final. Otherwise the rows and the outlook, which follow it, are final too.
         has_fix_rows = workload.fixes.items or workload.is_fault or workload.missing
         return Settled.VERDICT if has_fix_rows else Settled.OUTLOOK
 
@@ -328,7 +330,8 @@ class WhyReport(Report, kw_only=True):
     def _reason_count(self) -> int:
         """The number of different causes for which pods are Pending or wait for Kueue."""
         if self.is_overview:
-            return sum(not row.state for row in self.overview)  # other rows have a state
+            # Only the rows on other problems have a `state`, such as "not created" or "stuck".
+            return sum(not row.state for row in self.overview)
         return len(overview_rows(self.shown_explanations, (), (), self.admissions))
 
     def _workload_headline(self, workload: ExplainedWorkload) -> str:
@@ -385,6 +388,8 @@ class WhyReport(Report, kw_only=True):
     @property
     def footer(self) -> str:
         """Sentences that name the replayed scheduler, and say if the real one agrees."""
+        # `replayed_with` is empty if Kueue was not replayed. `nodes_replayed` says whether the
+        # scheduler was, for the queued workload or for its fixes.
         kueue_versions = (admission.replayed_with for admission in self.admissions)
         if kueue := next(filter(None, kueue_versions), ""):
             if self.shown_explanations or any(
@@ -511,9 +516,8 @@ def dead_node_rows(dead: DeadNodes, *, has_others: bool, is_said: bool) -> Itera
     Two flags move rows to --details. `has_others` says that the overview has other problems to
     show. `is_said` says that it already lists the workloads that wait for a Terminating pod.
     """
-    silence = describe_unresponsive_nodes(
-        dead.nodes
-    )  # a clause that says which nodes do not respond
+    # This is a clause that says which nodes do not respond.
+    silence = describe_unresponsive_nodes(dead.nodes)
     if dead.terminating:
         verb = inflect(len(dead.nodes), "holds", "hold")
         count = format_count(len(dead.terminating), "Terminating pod")

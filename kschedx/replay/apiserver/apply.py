@@ -8,6 +8,11 @@ managedFields, and otherwise has to assume.
 A value of the type `Fields` is a set of field paths in the format of managedFields, such as
 {"f:spec": {"f:replicas": {}}}. The kinds in `APPLIED_WORKLOADS` are workloads, such as Deployments
 and Jobs.
+
+`owners` is what the stored object shows of the last apply. Its `own` has the fields which that
+apply set, and its `server_side` says how it was sent; either is None if unknown. `with_defaults`
+means that `own` also lists the server's defaults. A tool `keeps_releases` if it remembers its
+previous release, as Helm does.
 """
 
 from collections.abc import Iterator
@@ -180,6 +185,8 @@ class ManifestToApply(Record, dict=True):
     def knows_owners(self) -> bool:
         """Whether it is known which fields the apply removes."""
         is_recorded = self.last is not None or self._last_spec_fields is not None
+        # kubectl finds what to remove in the object itself. If the whole object has no such record,
+        # kubectl removes nothing.
         return is_recorded or (self.is_whole and self._tool is KUBECTL)
 
     def merged(self, new: Value) -> Value:
@@ -243,7 +250,8 @@ class ManifestToApply(Record, dict=True):
         is_first_by_kubectl = self.method.tool is KUBECTL and self.last is None
         if not (stops_at_conflicts and is_first_by_kubectl):
             return False
-        return server_side_manager_of(self.live) not in ("", self._manager)
+        previous_manager = server_side_manager_of(self.live)
+        return bool(previous_manager) and previous_manager != self._manager
 
     @cached_property
     def _previously_applied_fields(self) -> Fields:

@@ -90,7 +90,7 @@ def _refused_resize(
     new_requests = new.spec.resources.requests
     old_size = storage_nano(old_requests)
     new_size = storage_nano(new_requests)
-    if old_size == new_size or not (old_size and new_size):
+    if old_size == new_size or not (old_size and new_size):  # 0 means that no size is stated
         return
     sizes = f"from {old_requests['storage']} to {new_requests['storage']}"
     # A manifest may omit the class, and then the claim has got the cluster's default.
@@ -111,9 +111,10 @@ def _refused_resize(
             yield InvalidField(SIZE_FIELD, f"cannot shrink {sizes}", NEW_CLAIM_ADVICE)
     elif storage_class is None:
         if class_name:
-            is_certain = snapshot.read(StorageClass)
+            is_certain = snapshot.read(StorageClass)  # else the input just lacks the classes
             why = f"StorageClass {class_name} does not exist"
         else:
+            # If a mere manifest omits the class, the real claim may have got a default one.
             is_certain = not old.uses_default_class or is_stored
             why = "it has no StorageClass"
         if is_certain:

@@ -49,7 +49,7 @@ def refused_in_claim(
     # The specs of the previous and of the new manifest, as far as these are known.
     manifests = (proposal.last, proposal.manifest)
     specs = [manifest.get("spec") or {} for manifest in manifests if manifest]
-    if old is not None and not proposal.is_stored:
+    if old is not None and not proposal.is_stored:  # `old` is only the previous manifest
         old = _as_bound(old)
         # A dataSourceRef that the server has filled in stays, because no manifest has set it.
         if new.spec.data_source_ref is None and not specs[0].get("dataSourceRef"):
@@ -64,6 +64,7 @@ def refused_in_claim(
     change = SpecChange(old, _without_unknown_source(new), proposal.is_stored)
     yield from _refused_in_spec(change, Admission(cluster, release))
     yield from _refused_class_annotation(old, new)
+    # In an old snapshot file, it may be unknown which fields the last apply has set.
     if old is not None and cluster.may_lack_fields and not proposal.knows_owners:
         yield from _doubt_about_omitted_field(old, specs[-1])
 

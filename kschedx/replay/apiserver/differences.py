@@ -107,7 +107,7 @@ def _differences_in_list(
     Items are paired by their merge key, such as a container's name, or else by their position. A
     list of scalars changes as a whole.
     """
-    if schema.keys:
+    if schema.keys:  # the list has merge keys, and `key[0]` below is the value of the first
         old_items = by_merge_key(old, schema)
         new_items = by_merge_key(new, schema)
         for key in old_items | new_items:

@@ -118,8 +118,8 @@ def dry_run_question_for(
     is_new_namespace = (
         name.namespace and first.all(Namespace) and not first.get(Namespace, name.namespace)
     )
+    is_edit = proposal.manifest is None  # a command such as `kubectl set image`
     # kubectl scale writes to a subresource, which takes other rights.
-    is_edit = proposal.manifest is None
     is_scaling = is_edit and [change.path for change in write.changes] == [("spec", "replicas")]
     if write.is_malformed or is_new_namespace or is_scaling:
         return None
@@ -127,6 +127,8 @@ def dry_run_question_for(
     verb = _verb_of(method)
     document = proposal.manifest or proposal.after
     last = proposal.last
+    # `is_whole` says that all fields of the old version are known. `is_stored` says that it is the
+    # cluster's object, and not just the last manifest.
     is_result_exact = proposal.is_whole or is_edit
     if verb == "merge" and proposal.before and proposal.is_stored and is_result_exact:
         # The merge has been computed already, so the patch is the difference of the two versions.
@@ -243,7 +245,7 @@ def with_dry_run_answer(
     is_confirmed = replay_reproduces_refusal(codes, write.new, admission_now)
     if pod_reply and is_confirmed:
         result = replace(result, confirmation=_describe_failure(pod_reply))
-        if pod_reply is reply:
+        if pod_reply is reply:  # the written object is the pod itself, so nothing else is to judge
             return replace(write, dry_run=result)
     # If the model refuses the pod only before the earlier steps, then these steps end the refusal.
     steps_before_pod = replace(earlier, ends_refusal=was_replayed)
@@ -253,6 +255,7 @@ def with_dry_run_answer(
     refusal = doubt = ""
     if not reply.succeeds:
         refusal, doubt = _interpret_failure(reply, write.name, question, earlier)
+    # A write `is_admitted` if it succeeds, or fails only because its name is taken.
     if reply.is_admitted and not (refusal or doubt):
         # The server's acceptance settles the problems that kschedx was not sure of.
         certain_problems = tuple(problem for problem in write.problems if problem.is_certain)
@@ -295,9 +298,8 @@ def _with_pod_result(
         return replace(result, pod=answer.pod)
     if reply.message_matches(REFUSED_BY_QUOTA):
         return result  # Only the simulation knows which old pods go first and free their quota.
-    if reply.message_matches(
-        "cannot create resource"
-    ):  # The user lacks a right that the controller has.
+    if reply.message_matches("cannot create resource"):
+        # The user lacks a right that the controller has.
         return replace(result, doubt="you may not create the pod that would show its admission")
     earlier = replace(earlier, has_changed_object=False)  # no earlier step has made this pod
     refusal, doubt = _interpret_failure(

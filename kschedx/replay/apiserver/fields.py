@@ -76,7 +76,7 @@ class SchemaCheck:
         """Yield the known keys of a mapping with their pruned values, and record the problems."""
         for key, member in value.items():
             path = *steps, str(key)
-            if schema is ANY:
+            if schema is ANY:  # no schema is known, as for a custom kind
                 yield key, self._check(member, _METADATA if key == "metadata" else ANY, path)
             elif schema.is_map or key in schema.fields:
                 yield key, self._check(member, schema.of(key), path)
@@ -131,6 +131,7 @@ def _repeated_items(items: list[Any], schema: Schema, steps: Steps) -> Iterator[
 
     They come in reverse order, so that removing one item does not change the index of the next.
     """
+    # A list is merged by the `keys` of its items, or as a set of plain values.
     is_merged = schema.keys or "merge" in schema.options
     if not is_merged:
         return

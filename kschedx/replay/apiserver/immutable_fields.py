@@ -5,6 +5,11 @@ binding first. Which changes are refused comes from the table in `update_rules.p
 
 The new version is compared with the stored object, as far as the input shows that. A snapshot file
 lacks many fields, and for those the new manifest is compared with the one that was applied last.
+
+In a `Proposal`, `before` and `after` are the two versions as plain values, and `old` and `new` are
+their typed forms, which only some kinds have. `is_stored` says that `before` is the cluster's
+object and not just the last manifest, and `is_whole` that it has all fields. `manifest` is None for
+an edit, such as `kubectl set image`.
 """
 
 from collections.abc import Iterator

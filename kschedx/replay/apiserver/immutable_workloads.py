@@ -82,6 +82,7 @@ def _refused_changes(
         fields -= {"completions"}
         old_completions = before.spec.completions
         new_completions = update.item.spec.completions
+        # `compared_specs[0]` is the pair of the stored and the merged spec.
         is_indexed = any(
             spec.get("completionMode") == "Indexed"
             for spec in (update.manifest_spec, *update.compared_specs[0])

@@ -147,6 +147,7 @@ class KnownObjects:
         """Return which tool has applied an object, and who owns which of its fields."""
         item = item or metadata_of(known.document)
         owners = field_owners_in(item, known.document if known.is_whole else None)
+        # `own` has the fields that the last apply has set, and is None if they are unknown.
         if name in self._last_manifests and owners.own is not None:
             # After a simulated apply, its manifest shows the tool's fields, and `own` is outdated.
             return replace(owners, own={}, with_defaults=False)
@@ -158,6 +159,8 @@ class KnownObjects:
         """Return the manifest that a tool has applied last for an object; None if it is unknown."""
         if applied := self._last_manifests.get(name, {}).get(tool.manager if tool else ""):
             return applied
+        # A client-side apply leaves its manifest in an annotation, unless the tool keeps its own
+        # releases, as Helm does. `server_side` is None if unknown, and so is `tool`.
         is_client_side = owners.server_side is False and not owners.deploy_tool.keeps_releases
         if tool is KUBECTL or (tool is None and is_client_side):
             return decode_annotation(metadata_of(known.document), LAST_APPLIED, dict)

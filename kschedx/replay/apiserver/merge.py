@@ -5,7 +5,9 @@ apply differ in details, such as the meaning of null and the order of list items
 is a value of the manifest, and `live` is the stored value at the same place.
 
 `Fields` is a set of field paths in the format of managedFields. In its keys, "f:NAME" is a field
-and "k:..." is a list item.
+and "k:..." is a list item. `schema.keys` names the fields that identify the items of a merged list.
+`schema.options` has the merge strategies: an "atomic" value is replaced as a whole in a server-side
+apply.
 
 Upstream: apimachinery pkg/util/strategicpatch/patch.go, CreateThreeWayMergePatch (v0.35.4);
 structured-merge-diff merge/update.go (v6).
@@ -252,7 +254,7 @@ def overwritten_fields(
         if key not in fields or not is_in_manifest:
             continue
         part_schema = _schema_of_part(schema, key)
-        is_list_item = name == key
+        is_list_item = name == key  # only the key of a field has the prefix "f:"
         part_path = path if is_list_item else (*path, name)
         has_owned_items = isinstance(live_part, list) and fields[key]
         if _is_merged_by_parts(live_part, part_schema) or has_owned_items:

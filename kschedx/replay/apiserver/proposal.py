@@ -94,7 +94,7 @@ class Proposal(Record, kw_only=True):
         kind = self.named.type
         old = self.old
         update = None
-        if kind is None:
+        if kind is None:  # snapshots do not hold this kind, so it has no typed form
             return self
         if old is None:
             new = with_unread_fields(typed_with_defaults(self.after, kind, release), self.after)
@@ -172,6 +172,8 @@ class Proposal(Record, kw_only=True):
                 with_string_data_encoded(self.last), with_string_data_encoded(manifest), schema
             )
 
+        # Compare the plain versions if the stored one is whole, for an edit, or if there is neither
+        # a last manifest nor an existing workload to compare with instead.
         if self.is_whole or manifest is None or (manifest_changes is None and self.update is None):
             changes = differences(self.before, self.after, schema)
             if manifest_changes is None or self.before is None:

@@ -7,6 +7,10 @@ then stored in the server's snapshot of the cluster. Each request returns a `Wri
 An object has two forms here. A typed object, such as a `Deployment`, has only the fields that
 kschedx reads, and exists only for some kinds. A "document" is the object as plain JSON values, and
 is "whole" if it has all fields, which a snapshot file does not provide.
+
+`named` is the object that a request names, with its manifest. `named.type` is None if its kind has
+no typed form. `server_side` is True or False if it is known how an apply is sent, and else None.
+A snapshot has `assumed_nodes` if there is no real cluster, as with `check --no-cluster`.
 """
 
 import copy
@@ -137,11 +141,9 @@ class Server:
             document["spec"] = {}
         for container in containers_in(document):
             container.setdefault("resources", {})  # a server always writes it
-        # A snapshot file keeps some fields of the pod spec only in the annotation
-        # `START_ANNOTATION`.
-        if (
-            settings := decode_annotation(item, START_ANNOTATION, StartSettings)
-        ) and not self.is_whole(item):
+        # A snapshot file keeps some fields of the pod spec only in this annotation.
+        settings = decode_annotation(item, START_ANNOTATION, StartSettings)
+        if settings and not self.is_whole(item):
             _add_saved_fields(pod_spec_in(document) or {}, as_document(settings.without_setup))
         return document
 
@@ -340,6 +342,7 @@ class Server:
         yield from outdated_fields(manifest, known.document)
         if method.is_client_side_apply and method.tool in (KUBECTL, None):
             owners = self._owners(named)
+            # `owners.by` is set if a deploy tool, such as Argo CD, has made the last apply.
             was_applied_by_kubectl = owners.server_side is False and not owners.by
             if method.tool or was_applied_by_kubectl:
                 yield from dropped_resource_version(named, known.document)
@@ -511,6 +514,7 @@ class Server:
         )
         if isinstance(new, Workload) and has_new_template and write.dry_run.is_accepted:
             new = with_real_pod(new, write.dry_run)
+        # The fault OF_PODS means that the server accepts the workload, but refuses its pods.
         pod_problems = (
             each for each in write.problems if each.fault is ValidationFault.OF_PODS and each.path
         )

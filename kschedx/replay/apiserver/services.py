@@ -39,6 +39,7 @@ def refused_in_service(proposal: Proposal) -> Iterator[InvalidField]:
     assert isinstance(new, Service)
     yield from _refused_in_spec(SpecChange(old, new, proposal.is_stored), has_base=has_base)
     manifest_spec = value_at(proposal.manifest, "spec") or {}
+    # If the manifest omits the type and no base shows the earlier one, the stored type may stay.
     knows_type = manifest_spec.get("type") or has_base or old is None
     has_source_ranges = manifest_spec.get("loadBalancerSourceRanges")
     if has_source_ranges and new.spec.type != "LoadBalancer" and knows_type:
@@ -73,6 +74,7 @@ def _refused_in_spec(update: SpecChange, *, has_base: bool) -> Iterator[InvalidF
     if keeps_address and address != HEADLESS and changes_primary_family:
         yield from update.refuse_changes(NEW_SERVICE_ADVICE, "ipFamilies")
 
+    # These fields are immutable while a Service stays a load balancer, which an unknown one may do.
     if new.type == "LoadBalancer" and (old.type == new.type or not is_old_known):
         yield from update.refuse_changes(NEW_SERVICE_ADVICE, "loadBalancerClass")
         if not is_old_known and new.load_balancer_class is None:

@@ -7,6 +7,11 @@ single fields. An invalid value that the stored object has too is not reported.
 A problem with the fault `OF_PODS` does not stop the write: the server accepts the workload, and
 then refuses its pods.
 
+In a `Proposal`, `before` and `after` are the two versions as plain values, and `old` and `new` are
+their typed forms, which only some kinds have. `update` is set for an existing workload, and `last`
+is the previous manifest. `is_stored` says that `before` is the cluster's object and not just that
+manifest, and `is_whole` that it has all fields. `manifest` is None for an edit.
+
 Differences: webhooks and admission policies are not asked, and of a custom kind without a type in
 kschedx only the metadata is looked at.
 """
@@ -145,7 +150,7 @@ def _name_too_long_for_pods(item: Object) -> Iterator[InvalidField]:
 def _is_in_pod_or_claim_template(invalid: InvalidField) -> bool:
     """Return whether a StatefulSet's problem is one that an older server finds only in its pods."""
     if invalid.fault is not ValidationFault.VALUE:
-        return invalid.fault is ValidationFault.RESOURCES
+        return invalid.fault is ValidationFault.RESOURCES  # a request disagrees with its limit
     is_in_pod = invalid.field.startswith(("spec.template.spec", "spec.volumeClaimTemplates"))
     # Every release refuses activeDeadlineSeconds in the StatefulSet itself.
     return is_in_pod and invalid.field != "spec.template.spec.activeDeadlineSeconds"

@@ -131,9 +131,8 @@ def as_saved(manifest: Object, stated: Value, stored: Object) -> Value:
     `manifest` is the typed workload, and `stated` is its spec as it is written.
     """
     spec: Value = _with_empty_fields(_saved_spec(manifest), stated)
-    if (
-        START_ANNOTATION not in stored.metadata.annotations
-    ):  # older snapshots lack these, or parts of them
+    is_from_older_snapshot = START_ANNOTATION not in stored.metadata.annotations
+    if is_from_older_snapshot:  # such a file lacks these fields, or parts of them
         return {name: part for name, part in spec.items() if name not in _SAVED_LATER}
     return spec
 

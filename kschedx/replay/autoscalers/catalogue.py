@@ -68,6 +68,7 @@ def catalogue(
     ec2_pools: _Ec2Pools = {}
     for pool in node_pools:
         provider = PROVIDERS.get(pool.provider, Provider()).ec2
+        # `ec2` is None for other clouds. The names in a redacted snapshot may not match the table.
         if provider is not None and not snapshot.redacted:
             ec2_pools.setdefault((provider, _zones(pool, snapshot)), []).append(pool.name)
     if given:
@@ -130,7 +131,7 @@ def _parse_offered(
     offerings = (
         replace(offering, zone=zone)
         for offering in instance_type.offerings
-        for zone in zones or ("",)
+        for zone in zones or ("",)  # "" stands for any zone
     )
     instance_type = replace(
         _with_provider_settings(instance_type, provider), offerings=tuple(offerings)

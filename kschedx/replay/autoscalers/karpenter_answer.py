@@ -4,7 +4,9 @@ The package `karpenter` replays one provisioning "pass", in which Karpenter plan
 pending pods. Its result is a `Plan`. This module turns plans into an answer for one pod, and adds
 what the real cluster shows: nodes that are starting already, and launches that have failed.
 
-A pod's "own" pools are the NodePools that it is meant for, by their labels and taints.
+A pod's "own" pools are the NodePools that it is meant for, by their labels and taints. In a plan,
+a pod is `rejected` if Karpenter ignores it as invalid, and `refused` if it was tried and got no
+node. A NodePool is `skipped` if it is unusable for all pods.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -268,9 +270,8 @@ class KarpenterAnswers(Autoscaler):
             return
         node_pools = planning.snapshot.all(NodePool)
         for pool in own_pools(node_pools.values(), pod):
-            room_in_limits = planning.first.unused_limits.get(
-                pool.name
-            )  # None if the pool is unusable
+            # This is None if the pool is unusable.
+            room_in_limits = planning.first.unused_limits.get(pool.name)
             sold_out = self._launches.sold_out.get(pool.name)
             if room_in_limits is None or not pool.suits or pool.name in self._launches.failures:
                 continue
@@ -417,6 +418,7 @@ def _why_ignored(plan: Plan, pod: Pod, snapshot: Snapshot) -> Reason | None:
         if any(placed.key == pod.key for placed in pods):
             return Why.EXPECTED_ON.of(node=node_name)
     refused = plan.refused.get(pod.key)
+    # `overall` is one reason for all NodePools. If some are skipped, their own reasons say more.
     if refused is not None and refused.overall is not None and not plan.skipped:
         return Why.QUOTED.of(text=messages.refusal_text(refused.overall))
     return None

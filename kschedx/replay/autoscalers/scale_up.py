@@ -128,6 +128,7 @@ class ScaleUp(Record):
         """Whether the autoscaler would add a node that runs the pod; None if that is uncertain."""
         if self.node is not None:
             return True if self.knows_groups and not self.trouble else None
+        # A `reason` for considering no group at all is a certain no, whatever the groups say.
         undecided = any(not answer.decided for answer in self.answers)
         return None if undecided and not self.reason else False
 
@@ -140,6 +141,7 @@ class ScaleUp(Record):
     def obstacle(self) -> Obstacle | None:
         """The limit or failure that stops the autoscaler from adding a node; None if none does."""
         if self.node is not None:
+            # With `retries`, the trouble is a failed launch, and not that the node is unsuitable.
             failure = self.trouble if self.retries else None
             return obstacle_in(str(failure.values.get("error", ""))) if failure else None
         nearest = self.likeliest_group

@@ -224,7 +224,7 @@ class ScorePlugin(Plugin):
 
         Upstream: PreScore. Returning None corresponds to its Skip status.
         """
-        return ()
+        return ()  # no data is needed, but None would skip the plugin
 
     def score(self, state: Any, node: NodeView) -> int:
         raise NotImplementedError

@@ -136,7 +136,8 @@ class Rules:
 
     def _excluded_verdict(self) -> PluginResult:
         """Return the verdict for a node that PreFilter has left out of the search."""
-        return PluginResult("", (ExcludedByPreFilter(self.narrowed_by),))
+        # The verdict has no single plugin: its cause names all that have narrowed the search.
+        return PluginResult(plugin="", causes=(ExcludedByPreFilter(self.narrowed_by),))
 
 
 class IgnoredRejection(Record):

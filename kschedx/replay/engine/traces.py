@@ -2,6 +2,7 @@
 
 A "trace" is the result of all filter plugins for one pod on one node. It has a "verdict" for each
 plugin that did not accept the pod, and each verdict lists its causes, such as too little cpu.
+Outcomes are ordered from best to worst: FITS < NOT_CHECKED < UNSCHEDULABLE < UNRESOLVABLE.
 
 Thousands of nodes reject a pod in only a few ways, so `Traces` stores them in groups whose causes
 differ only in amounts, such as the free cpu. Whatever does not depend on the amounts is worked out
@@ -75,7 +76,7 @@ class NodeTrace(Record):
         """
         if len(self.verdicts) > 1:  # a single verdict is the result, whatever its outcome
             for verdict in self.verdicts:
-                if verdict.outcome > NOT_CHECKED:
+                if verdict.outcome > NOT_CHECKED:  # a rejection
                     return verdict
         return self.verdicts[0] if self.verdicts else None
 

@@ -2,7 +2,9 @@
 
 The state says which ClusterQueues are active, how they form trees of cohorts, which Workloads hold
 quota, and which wait in a queue. A replay of "why is my job not admitted?" starts from here. An
-`Applicant` is a Workload together with its changing state during the replay.
+`Applicant` is a Workload together with its changing state during the replay. It holds quota unless
+its `held_pod_sets` is None. A tree's `needs_wake` and `needs_reconcile` both make Kueue retry the
+Workloads that it has set aside.
 
 Upstream: kueue pkg/controller/core/workload_controller.go, pkg/cache/scheduler (v0.19.2).
 """
@@ -123,11 +125,11 @@ class KueueState:
             self.queues[name] = queue
             if parent := cohorts.get(item.spec.cohort_name):
                 queue.join(parent, active=not queue.inactive)
-            elif item.spec.cohort_name:
+            elif item.spec.cohort_name:  # `cohorts` lacks only those whose parents form a cycle
                 self.queues_in_cohort_cycle.add(name)
         # The deepest cohorts join first, because each passes its children's quota on to its parent.
         for name in sorted(depths, key=lambda name: -depths[name]):
-            if depths[name]:
+            if depths[name]:  # a root has the depth 0, and no parent to join
                 cohorts[name].join(cohorts[cohort_specs[name].parent_name])
         flavors = {name: flavor.spec for name, flavor in self.snapshot.all(ResourceFlavor).items()}
         for name, queue in self.queues.items():

@@ -5,6 +5,10 @@ preemption victims for it. Then it decides about the heads one by one, since the
 cohort's quota. A head is admitted, evicts other Workloads, stays for the next cycle, or is
 "parked": set aside as inadmissible until quota is given back.
 
+An `obstacle` is what keeps a head waiting, and None means that it fits. `starts` has the flavors at
+which a head's next try continues, and is empty to begin at the first. A queue's `generation` rises
+whenever its holders of quota change.
+
 Upstream: kueue pkg/scheduler/{scheduler,fair_sharing_iterator}.go (v0.19.2).
 Differences: full ties, which Kueue breaks by chance, are broken by UID.
 """
@@ -47,6 +51,7 @@ def settle(tree: CohortTree, now: float) -> None:
     """
     while True:
         _run_cycles_until_they_repeat(tree, now)
+        # Both flags unpark the Workloads. Reconciling a cohort also outdates their last tries.
         if tree.needs_reconcile:
             for queue in tree.queues:
                 queue.generation += 1
@@ -218,6 +223,7 @@ class _AdmissionCycle:
             self.tree.needs_reconcile |= queue.is_in_nested_cohort
             return True
         if obstacle is QueueObstacle.PREEMPTING:
+            # The `preemptor` goes first until it is admitted, except in a StrictFIFO queue.
             queue.preemptor = None if queue.is_strict_fifo else applicant
             new_targets = [target for target in choice.targets if target.victim.eviction is None]
             for victim, victim_queue, reason in new_targets:

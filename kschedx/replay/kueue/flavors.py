@@ -153,7 +153,7 @@ class _FlavorSearch:
         for index, count in enumerate(counts):
             pod_set = self._assign_pod_set(index, count, usage_of(pod_sets), grades, starts)
             pod_sets.append(pod_set)
-            if pod_set.requests and not pod_set.flavors:
+            if pod_set.requests and not pod_set.flavors:  # it gets no flavor, so the search fails
                 break
         usage = usage_of(pod_sets)
         level = max((level for _, (_, level) in grades), default=0)
@@ -207,7 +207,7 @@ class _FlavorSearch:
             misfits += group_misfits
         for resource, (flavor, grade, next_start) in chosen.items():
             grades.append((slot_of(flavor, resource), grade))
-            if next_start:
+            if next_start:  # 0, the first flavor, is where a search starts anyway
                 starts[index, resource] = next_start
         flavors = {resource: flavor for resource, (flavor, _, _) in chosen.items()}
         return PodSetQuota(name, count, requests, flavors, tuple(misfits))
@@ -358,8 +358,9 @@ def _find_node_mismatch(name: str, flavor: ResourceFlavorSpec, pod: PodSpec) -> 
             requirement for requirement in term.match_expressions if requirement.key in labels
         )
         # The terms are alternatives, and a term with nothing left to check matches any flavor.
-        if not relevant or NodeTerm(NodeSelectorTerm(match_expressions=relevant)).matches(
-            "", labels
-        ):
+        if not relevant:
+            return None
+        node_name = ""  # a flavor has only labels
+        if NodeTerm(NodeSelectorTerm(match_expressions=relevant)).matches(node_name, labels):
             return None
     return FlavorLabels(name)

@@ -5,6 +5,8 @@ one until the preemptor fits, and then put back those that are not needed after 
 
 A "slot" is a pair of a flavor and a resource, and the "short" slots are those in which the
 preemptor lacks quota. A "node" is a cohort or a ClusterQueue in the tree of cohorts, not a machine.
+Its `path` leads from itself up to the root. Its `total` is its nominal quota plus what its children
+lend to it, and it `borrows` if it uses more than that.
 
 Upstream: kueue pkg/scheduler/preemption (v0.19.2).
 Differences: candidates are listed once for all preemptors, and those that cannot help are left out.
@@ -257,15 +259,18 @@ class _ClassicalSearch(_VictimSearch):
         An attempt without borrowing may evict more Workloads of other queues, but has to free more.
         """
         queue = self.queue
+        with_borrowing = True
+        without_borrowing = False
         if self.policy.borrow_within_cohort.policy != NEVER:
-            return (True, False)
+            return (with_borrowing, without_borrowing)
         if any(queue.used[slot] >= queue.total.get(slot, 0) for slot in self.short_slots):
-            return (True,)
+            return (with_borrowing,)  # the queue has used up its own quota in a short slot
         if any(self._candidates_in_other_queues(self.borrowers, entitled=True)):
-            return (True, False)
+            return (with_borrowing, without_borrowing)
         if any(self._candidates_in_other_queues(self.borrowers, entitled=False)):
-            return (False, True)
-        return (True,)
+            # These candidates may be evicted only by a preemptor that does not borrow.
+            return (without_borrowing, with_borrowing)
+        return (with_borrowing,)  # no other queue has a candidate
 
     def _candidates_in_order(self, *, may_borrow: bool) -> Iterator[PreemptionTarget]:
         """Yield the candidates in Kueue's order: first those that are already being evicted.

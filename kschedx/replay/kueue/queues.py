@@ -237,7 +237,7 @@ class CohortTree:
         self._cache: dict[Hashable, Any] = {}
 
     def cached(self, key: Hashable, compute: Callable[[], T]) -> T:
-        """Return the result of `compute`, cached under `key` until `changed` is called."""
+        """Return the result of `compute`, cached under `key` until `clear_cache` is called."""
         if key not in self._cache:
             self._cache[key] = compute()
         return self._cache[key]  # type: ignore[no-any-return]

@@ -2,8 +2,13 @@
 
 `replay_admission` builds Kueue's state from a snapshot of the cluster, runs its scheduler until
 nothing changes, and converts the final state into the types of results.py. That is one "round".
-Further rounds follow if evicted Workloads give their quota back. `GapFinder` lists what could
-change the result but was not read or is not modelled.
+Further rounds, in which evicted Workloads have given their quota back, are computed on demand.
+`GapFinder` lists what could change the result but was not read or is not modelled. Such a gap is
+`decisive` if it makes the verdict on quota uncertain, and otherwise only deserves a note.
+
+An `Applicant` is a Workload with its state in the replay. It holds quota unless its `held_pod_sets`
+is None. Its `checks` are the admission checks that it waits for, and `barred_by` is what keeps it
+from being tried at all, such as a stopped queue.
 """
 
 from __future__ import annotations
@@ -174,9 +179,10 @@ def _find_obstacle(applicant: Applicant) -> tuple[QueueObstacle | None, str]:
     """Return what keeps a Workload waiting, and the key of the Workload that it waits behind."""
     if applicant.barred_by or applicant.queue is None:
         return applicant.barred_by, ""
-    if applicant.twin:
+    if applicant.twin:  # a Workload with the same priority and pods did not fit
         return QueueObstacle.TWIN, applicant.twin
     head = applicant.queue.head()
+    # A "parked" Workload was set aside, so it waits for quota and not for the first in line.
     if not applicant.parked and head is not None and head is not applicant:
         return QueueObstacle.BEHIND_HEAD, head.key
     obstacle = applicant.last_try.obstacle if applicant.last_try else None

@@ -226,13 +226,16 @@ def _find_limit_range_violations(
             yield from _check_bounds(field, container_range, highest, lowest=resources.requests)
     if pod_range := ranges.get("Pod"):
         pod_total: ResourceList = {name: f"{value}m" for name, value in total.items()}
-        yield from _check_bounds("", pod_range, pod_total, lowest=pod_total)
+        yield from _check_bounds(field="", bounds=pod_range, highest=pod_total, lowest=pod_total)
 
 
 def _check_bounds(
     field: str, bounds: LimitRangeItem, highest: ResourceList, lowest: ResourceList
 ) -> Iterator[InvalidResources]:
-    """Yield a violation if `highest` is above the max, and another if `lowest` is below the min."""
+    """Yield a violation if `highest` is above the max, and another if `lowest` is below the min.
+
+    `field` is a container's path, or empty for the whole pod. The pod set's index is left at 0.
+    """
     if too_large := _resources_above(highest, bounds.max):
         yield InvalidResources(0, field, tuple(sorted(too_large)), "max")
     if too_small := _resources_above(bounds.min, lowest):

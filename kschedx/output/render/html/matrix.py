@@ -168,7 +168,8 @@ def _add_closest_node_details(row: _Row, causes: Sequence[Blocker]) -> _Row:
     """
     cells: list[str | None] = []
     for blocker, cell in zip(causes, row.cells, strict=True):
-        if cell == "" and not blocker.details and blocker.nearest in row.nodes:
+        is_blocked_without_detail = cell == "" and not blocker.details
+        if is_blocked_without_detail and blocker.nearest in row.nodes:
             cells.append(blocker.lines()[0])
         else:
             cells.append(cell)

@@ -85,6 +85,7 @@ def _draw_timeline(run: RolloutRun, *, legend: bool = True) -> Markup:
             entry.node, (entry.pod,), state, entry.at_seconds, entry.until, entry.message
         )
         collector.begin_period(entry.pod, period)
+    # Pods are drawn as stuck only if the rollout gets stuck, may do so, or could not be checked.
     stuck = run.stuck if run.outcome.may_not_finish else ()
     return draw_lanes(collector.periods(stuck), format_time, legend=legend)
 

@@ -103,10 +103,8 @@ def pod_detail_statements(explanation: Explanation, proof: str) -> Iterator[Brie
     yield from map(as_fallback, _remedy_statements(explanation, proof))
     # The kubelet's and the scheduler's own words are quoted from the pod's status.
     pod_status = Origin("Pod", explanation.pod.namespace, explanation.pod.name, "status")
-    for (
-        topic,
-        text,
-    ) in explanation.placement_paragraphs():  # on the pod's assigned or nominated node
+    # These paragraphs are on the pod's assigned or nominated node.
+    for topic, text in explanation.placement_paragraphs():
         source = pod_status if topic is Topic.KUBELET else None
         yield BriefStatement(topic.code, text, proof, source=source)
     recorded_reasons = explanation.recorded.reasons if explanation.recorded else ()
@@ -136,6 +134,7 @@ def _cause_statements(explanation: Explanation, proof: str) -> Iterator[BriefSta
         yield BriefStatement(cause.code, cause.message, f"{proof}/rejection/{index}")
     for index, blocker in enumerate(explanation.blockers[:_MAX_BLOCKERS]):
         nodes = f"{len(blocker.nodes)} of {format_count(explanation.node_count, 'node')}"
+        # `checked` is false if kschedx could not check the rule behind the cause on any node.
         verb = "rules out" if blocker.checked else "may rule out"
         text = f"This {verb} {nodes} (closest: {blocker.nearest}): {blocker.subject}"
         yield BriefStatement(blocker.cause.code, text, f"{proof}/blockers/{index}")

@@ -127,7 +127,7 @@ def _card_statements(
     yield from text_statements(outcome, moments, proof)
     yield as_fallback(BriefStatement(outcome, f"The outcome is: {outcome}", proof))
     yield from outlook_statements(outcome, card, "/outlook")
-    yield from fix_statements(card.what_to_do, "", "fixes")
+    yield from fix_statements(card.what_to_do, parent="", key="fixes")  # at the report's top level
     yield from effect_statements(effects, serious=False)
     yield from _detail_warning_statements(card.rows)
 

@@ -105,7 +105,7 @@ def fix_statements(
         action = fix.action_after_others if index else fix.action  # such as "Or uncordon n1"
         yield statement_for_fix("fix", action, fix, f"{parent}/{key}/{index}")
     if to_do.is_needed and not fixes.items:
-        # Without a fix, the rows of `check` tell the user where to look.
+        # No fix is known, although one is needed. The rows of `check` tell the user where to look.
         commands = tuple(line for row in fixes.check for line in row.lines)
         hints = tuple(row for row in fixes.check if not row.lines)
         yield BriefStatement("no-fix", fixes.why_none, parent or f"/{key}", commands, rows=hints)
@@ -137,5 +137,7 @@ def effect_statements(effects: Sequence[Effect], *, serious: bool) -> Iterator[B
     different places in the answer.
     """
     for index, effect in enumerate(effects):
-        if effect.is_serious == serious and (effect.dips or effect.disruptions):
+        # It has too few Ready pods at some time (`dips`), or something has stopped pods of it.
+        loses_pods = effect.dips or effect.disruptions
+        if effect.is_serious == serious and loses_pods:
             yield BriefStatement("fewer-ready-pods", effect_sentence(effect), f"/effects/{index}")

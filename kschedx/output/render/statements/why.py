@@ -84,9 +84,8 @@ def _main_pod(report: WhyReport) -> Explanation | None:
     if report.featured_explanation:
         return report.featured_explanation
     if len(report.explanations) == 1:
-        return next(
-            iter(report.shown_explanations), None
-        )  # `shown_explanations` omits pods that only wait for Kueue
+        # `shown_explanations` omits pods that only wait for Kueue, so it may be empty.
+        return next(iter(report.shown_explanations), None)
     return None
 
 
@@ -167,7 +166,7 @@ def _all_fix_statements(report: WhyReport, pod: Explanation | None) -> Iterator[
     if pod is not None and pod.fixes is not None and report.node is None:
         to_do = WhatToDo(pod.fixes, is_needed=not pod.solves_itself)
         yield from fix_statements(to_do, f"{_pointer_to(pod, report)}/fixes")
-    if report.creation_fixes is not None:
+    if report.creation_fixes is not None:  # the fixes for the workload itself, or for the input
         yield from fix_statements(WhatToDo(report.creation_fixes), "/creationFixes")
 
 
@@ -211,6 +210,7 @@ def _would_help_statements(cause: OverviewRow, proof: str) -> Iterator[BriefStat
 
     `fix` is for the cause's first workload, and `fix_for_all` helps all of its workloads.
     """
+    # `shown_fix` is the one of the two that the card shows.
     if cause.fix is not None and cause.fix is cause.shown_fix:
         text = f"For {cause.workloads[0]}, {cause.fix.action_as_clause}"
         yield replace(statement_for_fix("would-help", text, cause.fix, f"{proof}/fix"), commands=())
@@ -274,6 +274,7 @@ def _workload_statements(
     """Yield the diagnosis of the workload, unless it only says that pods are Pending."""
     if report.pod_count and not any(workload_rows(report)):
         return
+    # `missing` counts the pods that it lacks, and `not_created` has reasons why none are created.
     if workload.missing or workload.not_created:
         if workload.missing:
             text = f"It lacks {format_count(workload.missing, 'pod')}"

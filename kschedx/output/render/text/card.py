@@ -55,7 +55,8 @@ def render_card(card: Card, style: Style, write_more: Callable[[Page], None] | N
 def render_beginning(card: Card, settled: Settled, style: Style) -> str:
     """Render the first lines of `render_card`, to show them while the search for fixes goes on.
 
-    `settled` is the last part of the card that will no longer change.
+    `settled` is the last part of the card that will no longer change. The parts are ordered as on
+    the screen: VERDICT < ROWS < OUTLOOK.
     """
     rows = card.rows if settled >= Settled.ROWS else ()
     outlook = card.outlook if settled >= Settled.OUTLOOK else ""
@@ -73,7 +74,7 @@ def shorten_to_one_screen(card: Card, style: Style) -> Card:
     The height is measured at a fixed width, so that the content does not depend on the window.
     """
     to_do = card.what_to_do
-    if to_do is None or to_do.fixes.shows_all:
+    if to_do is None or to_do.fixes.shows_all:  # --all-fixes asks for every fix in full
         return card
     # Shorten the fixes one by one, beginning with the last. The first is always shown in full.
     fix_count = len(list(to_do.shown_fixes(details=False)))
@@ -310,6 +311,7 @@ def _rows_by_fix(shown: Sequence[tuple[int, Fix]], to_do: WhatToDo, page: Page) 
         if is_shortened and is_one_line(fix.rows) and has_room_for_notes:
             rows_by_fix.append(short_rows)
         else:
+            # `has_scripts` says whether this subcommand has the option --fix.
             option = f"--fix {number}" if to_do.has_scripts else "--details"
             rows_by_fix.append(_fix_rows(fix, option, page, is_shortened=is_shortened))
     return rows_by_fix

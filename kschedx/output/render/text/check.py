@@ -194,6 +194,7 @@ def _write_excerpt(page: Page, field: ManifestField, label: str, gutter: int, to
     """Write the manifest line of the faulty field, underlined with "^^^" and `label`."""
 
     def write(text: str = "", style: str = "", number: int = 0) -> None:
+        """Write one line of the excerpt. With the line number 0, the gutter stays blank."""
         margin = f"{number or '':>{gutter}} |"
         page.write_parts((margin, "quiet"), (f" {text}".rstrip(), style), indent=0)
 

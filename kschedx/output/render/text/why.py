@@ -78,7 +78,7 @@ def _write_details(page: Page, report: WhyReport) -> None:
         return
     if to_do := workload_fixes(report):
         write_what_to_do(page, to_do)
-    # The card has shown the first MAX_REPORTS statements of nearby objects.
+    # The card has shown the first `MAX_ALSO_REPORTED` statements of nearby objects.
     also_reported = report.also_reported
     other_statements = (*also_reported.items[MAX_ALSO_REPORTED:], *also_reported.earlier)
     if other_statements:
@@ -121,6 +121,7 @@ def _funnel_adds_names(explanation: Explanation) -> bool:
     This happens when a row of that table sums up several nodes, and names only the node that comes
     closest to fitting the pod.
     """
+    # A cause without `details` has no line for each node. With `winners`, the pod fits a node.
     has_summary_row = any(
         not blocker.details and len(blocker.nodes) > 1 for blocker in explanation.blockers
     )
@@ -161,6 +162,8 @@ def _merge_rare_rows(rows: Sequence[FunnelRow]) -> Sequence[FunnelRow]:
     if len(rows) <= _MAX_FUNNEL_ROWS:
         return rows
     merge_count = len(rows) - _MAX_FUNNEL_ROWS + 1  # the merged row needs a line too
+    # The last row does not count, nor does the "foreign" one, which sums up the pools that the pod
+    # is not meant for.
     permanent_count = sum(row.permanent and not row.is_foreign for row in rows[:-1])
     mergeable_count = max(merge_count, permanent_count)
     smallest_first = sorted(range(mergeable_count), key=lambda index: len(rows[index].nodes))
@@ -178,6 +181,7 @@ def _merge_rare_rows(rows: Sequence[FunnelRow]) -> Sequence[FunnelRow]:
 
 def _describe_location(row: FunnelRow, page: Page, width: int) -> str:
     """Return where a row's nodes are. If that text exceeds `width`, name only their node pools."""
+    # A "foreign" row is a summary already, of the pools that the pod is not meant for.
     if len(page.shorten_node_names(row.where)) <= width or row.is_foreign or not row.pools:
         return row.where
     if len(row.pools) > 1:

@@ -241,7 +241,7 @@ def write_nodes(page: Page, result: Explanation | AlsoBlocked) -> None:
 def write_node(page: Page, node: PodOnNode) -> None:
     """Write the pod's requests, the node's free resources, and the result of each plugin."""
     page.blank_line()
-    if node.error:
+    if node.error:  # the scheduler itself fails, so that no rule is checked
         style = "waits"
     elif node.fits:
         style = "right"

@@ -77,7 +77,7 @@ class WhatToDo(Record):
         from kschedx.advice.rules import REASON_BY_RULE
 
         for number, fix in self.shown_fixes(details=True):
-            if fix.rule:
+            if fix.rule:  # the rule by which only --details shows the fix; empty for the others
                 yield f"Fix {number}. {REASON_BY_RULE[fix.rule]} [{fix.rule}]"
         for rejected in self.fixes.rejected:
             yield f"{as_sentence(rejected.message)} {rejected.reason} [{rejected.rule}]"
@@ -87,7 +87,7 @@ class WhatToDo(Record):
         items = self.fixes.items
         numbers = self.numbers or range(1, len(items) + 1)
         numbered = zip(numbers, items, strict=True)
-        if details or self.fixes.shows_all:
+        if details or self.fixes.shows_all:  # `shows_all` stands for --all-fixes
             return numbered
         return _merge_shared_notes([(number, fix) for number, fix in numbered if not fix.is_detail])
 

@@ -115,7 +115,7 @@ def workload_entry(entry: FragileWorkload, noun: str) -> CardEntry:
         title = f"{risk.clause}, after {event}"
         cause = risk.cause
     rows = [Row(Label.WHY, cause, is_replayed=True)] if cause else []
-    if (fix := entry.option) is not None:
+    if (fix := entry.option) is not None:  # `option` is the first fix for the workload
         rows.append(Row(Label.FIX, fix.action + ("" if fix.replayed else " (not simulated)")))
     key, _ = _KEYS_AND_TEMPLATES[entry.fragility]
     return CardEntry(key, title, rows=tuple(rows))

@@ -88,6 +88,7 @@ def _entry(
     row: OverviewRow, change_rows: Sequence[Row], *, by_pod: bool, is_first: bool
 ) -> CardEntry:
     """Return the entry for one cause. `change_rows` name the recent changes that are to blame."""
+    # A row without pods is about a workload that is stuck although it lacks none.
     key = format_count(row.pod_count, "pod") if row.pod_count else "stuck"
     workloads = [owner.key for owner in row.owners]
     if by_pod:
@@ -97,7 +98,7 @@ def _entry(
         title = _join_many_names(workloads)
     else:
         title = join_few_names(workloads)
-    if row.state and row.pod_count:
+    if row.state and row.pod_count:  # `state` is like "not created", and empty for Pending pods
         title += f" {inflect(row.pod_count, 'is', 'are')} {row.state}"
     title += _describe_wait(row) + _describe_outage(row)
     outlook = row.forecast.outlook if row.forecast else ()
@@ -154,6 +155,8 @@ def fix_rows(fix: Fix) -> Iterator[Row]:
     The result and the doubts are added if a simulation shows anything but a plain success.
     """
     yield Row(Label.FIX, fix.action_as_clause)
+    # In a plain success, the fix solves the whole problem, was simulated (it has an `outcome`), and
+    # gives no new or changed node to waiting pods of other workloads (`others_placed`).
     is_plain_success = fix.complete and fix.outcome is not None and not fix.outcome.others_placed
     labels = [Label.HARM, Label.LASTS]
     if fix.replayed and not is_plain_success:

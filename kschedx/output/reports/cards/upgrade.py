@@ -59,6 +59,7 @@ def _what_to_do(report: RolloutReport) -> WhatToDo:
     is_beforehand = has_simulated_fix and not (report.under_way or recreates_pods)
     heading = "What to do before the rollout" if is_beforehand else "What to do"
     fixes = Fixes(report.fixes, report.avoid, report.rejected_fixes, check=report.check)
+    # The lack of a fix is mentioned only if the rollout gets stuck, so that one was `searched` for.
     return WhatToDo(fixes, heading, is_needed=report.searched)
 
 
@@ -78,6 +79,7 @@ def rollout_list_card(report: RolloutList, *, details: bool = False) -> Card:
         table = report.assessment.table(report.effects)
     else:
         table = effect_table(harmed_effects(report.effects))
+    # `ends_well` means that the verdict would be OK if all that was not checked is harmless.
     only_doubtful_count = sum(rollout.ends_well for rollout in report.rollouts)
     outlook_sentences = (
         *report.story,
@@ -128,7 +130,8 @@ def _next_question(report: RolloutList) -> NextQuestion | None:
 
 def _own_answer_says_more(rollout: RolloutSummary, report: RolloutList) -> bool:
     """Return whether the question about this workload alone has a cause or a fix to add."""
-    return rollout.outcome.may_not_finish or bool(rollout.assessment.issues and not report.together)
+    has_own_risks_or_doubts = bool(rollout.assessment.issues and not report.together)
+    return rollout.outcome.may_not_finish or has_own_risks_or_doubts
 
 
 def _entry_key(rollout: RolloutSummary, report: RolloutList) -> str:

@@ -4,6 +4,10 @@ A "card" is an answer as people read it, in any output format: a verdict, "rows"
 and numbered fixes. For a pod or a workload, the main card shows one "featured" explanation in full,
 and only lists any other causes. For all Pending pods, it is an "overview" that lists every cause.
 With --details, each listed cause gets a card of its own.
+
+An `admission` explains a job that waits for Kueue. `creation_fixes` are the fixes for the workload
+itself, and not for its pods. `finding` says whether there is a problem to report. A pod is `stuck`
+if it has a node but does not start there.
 """
 
 from collections.abc import Iterator

@@ -65,6 +65,7 @@ def _short_fix_rows(workload: ExplainedWorkload, report: WhyReport) -> Iterator[
     if _deletes_waiting_jobs(report) or not workload.fixes.items:
         return
     fix = workload.fixes.items[0]
+    # Read-only commands have a heading, "To confirm:", unless the fix itself changes nothing.
     only_reads = fix.confirm_commands and not fix.confirm_heading
     if not only_reads:
         yield from fix_rows(fix)
@@ -93,6 +94,7 @@ def other_pod_rows(report: WhyReport) -> Iterator[Row]:
     A Failed pod is left over if a kubelet has rejected it, and its workload has all the pods it
     wants.
     """
+    # `alike_count` includes the pod asked about. With `stands_for_workload`, the verdict has it.
     other_count = report.alike_count - 1
     if other_count > 0 and not report.stands_for_workload:
         first = report.explanations[0]
@@ -110,7 +112,7 @@ def other_pod_rows(report: WhyReport) -> Iterator[Row]:
             Label.FOUND,
             f"{format_count(count, 'Failed pod')} of {join_few_names(owners)}, only left over: "
             f"a kubelet rejected {inflect(count, 'it', 'them')} with {errors}",
-            is_detail=report.finding,
+            is_detail=report.finding,  # beside a real problem, leftovers need --details
         )
 
 
@@ -124,9 +126,8 @@ def doubt_rows(report: WhyReport) -> Iterator[Row]:
         explanation.agreements.get(AgreementStatus.DIFFERS, 0) - explanation.reworded_count
         for explanation in report.explanations
     )
-    if differing_count and not (
-        featured and featured.differs_from_scheduler
-    ):  # the featured pod reports its own
+    is_reported_above = featured and featured.differs_from_scheduler
+    if differing_count and not is_reported_above:
         pods = format_count(differing_count, "pod")
         yield Row(
             Label.UNSURE, f"for {pods}, the scheduler's last message differs from this replay"

@@ -6,6 +6,9 @@ The real autoscaler picks at random among equally good groups, so there can be s
 
 A `Template` describes a node that a group may get, and `EqualPods` are interchangeable waiting
 pods. "Expendable" pods have such a low priority that the autoscaler treats their room as free.
+
+A group's `statuses` are its entries in the autoscaler's status, and are empty if it is not listed.
+`headroom` counts the nodes that may still be ordered, and `upcoming_nodes` those on their way.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -109,7 +112,7 @@ class NodeGroupAnswers(Autoscaler):
         The outcome that helps the fewest pods comes first.
         """
         if self._is_cluster_unhealthy:
-            return [()]
+            return [()]  # one outcome, without any new node
         pod_sets = self._pods_to_help(map(self._cluster.view, pods))
         runs = self._orchestrator(pod_sets).possible_scale_ups()
         runs = sorted(runs, key=lambda run: len(run.packing.placed))

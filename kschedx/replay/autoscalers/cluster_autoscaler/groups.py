@@ -151,6 +151,7 @@ class NodeGroup(Record, eq=False, dict=True):
         """The reason why the autoscaler skips the group; None if it considers the group."""
         if self.unmanaged:
             return Reason(Why.UNMANAGED)
+        # A group that is unhealthy or in backoff has no headroom, just like one at its maximum.
         if self.status is None or self.headroom:
             return None
         if self.status.health.status == "Unhealthy":

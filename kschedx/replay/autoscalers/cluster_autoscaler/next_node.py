@@ -46,9 +46,10 @@ class NextNodes:
         first_rejection = rejections[0]
         if first_rejection and all(rejections):
             return _answer_if_all_reject(group, templates, pod, first_rejection)
+        # A group that may not grow can still take the pod on a node that is ordered already.
         if group.skip_reason and not group.upcoming_nodes:
             return _answer_if_skipped(group, group.skip_reason)
-        if self._has_status and group.status is None:
+        if self._has_status and group.status is None:  # the status does not list this group
             return GroupAnswer(group.name, Reason(Why.MAY_BE_UNMANAGED), decided=False)
         if any(rejections):
             return _answer_if_some_reject(group, templates, rejections)
@@ -82,7 +83,7 @@ class NextNodes:
             return GroupAnswer(group.name, why)
         if group.nodes:
             return GroupAnswer(group.name, Reason(Why.NO_READY_NODE), decided=False)
-        if group.size:
+        if group.size:  # the status says that it has or gets nodes, but none was found
             state = Why.FIRST_NODES_STARTING if group.upcoming_nodes else Why.NODES_NOT_MATCHED
             return GroupAnswer(group.name, Reason(state), decided=False)
         remedy = Reason(Why.DESCRIBE_NODE)
@@ -142,4 +143,5 @@ def _answer_if_skipped(group: NodeGroup, reason: Reason) -> GroupAnswer:
         why = Why.MAY_TAKE_STARTING.of(reason=reason, starting=group.missing_nodes)
         return GroupAnswer(group.name, why, decided=False)
     why = Why.SKIPPED_BUT_SUITS.of(reason=reason, size=group.size, maximum=group.maximum)
+    # A full group ranks above a failing one, and both above an unsuitable one, whose score is 0.
     return GroupAnswer(group.name, why, closeness=2 if is_full else 1, obstacle=group.obstacle)

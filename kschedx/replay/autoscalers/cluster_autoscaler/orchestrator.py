@@ -180,7 +180,7 @@ class Orchestrator:
     ) -> ScaleUpOption | None:
         """Return the scale-up of one group; None if the group may not grow or helps no pod."""
         limit = min(_room_left(group, new_nodes), _MAX_NODES_PER_SCALE_UP)
-        if limit <= 0 or not group.headroom:
+        if limit <= 0 or not group.headroom:  # it has none if it is full, unhealthy or in backoff
             return None
         first_template, *other_templates = self._templates[group]
         pods = [
@@ -204,7 +204,7 @@ class Orchestrator:
         nodes = [template.example for template in self._templates[group]]
         suitable = []
         for replicas in self._pods:
-            rules = self._start.initial_rules(replicas)
+            rules = self._start.initial_rules(replicas)  # None if the pods can get no node at all
             if rules is not None and not any(map(rules.rejected_by_node_alone, nodes)):
                 suitable.append(replicas)
         return suitable

@@ -219,6 +219,7 @@ def _kind_if_ready(keys: tuple[str, ...], view: NodeView) -> list[Hashable]:
     """
     node = view.node
     labels = tuple(map(view.labels.get, (ZONE, NODE_GROUP_LABEL, *keys)))
+    # The readiness "" means that there is no Ready condition, as on a simulated node.
     if node.readiness not in ("", "True") or node.spec.unschedulable:
         return []
     size = view.allocatable.get(CPU), _lacks_its_gpus(view)

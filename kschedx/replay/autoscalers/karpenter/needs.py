@@ -220,7 +220,7 @@ class NodePoolChangeSearch(Record):
         `goal` is the result without any limits. Return None if no acceptable limits achieve it.
         """
         current = to_thousandths(node_pool.spec.limits)
-        if not current:
+        if not current:  # the NodePool has no limits, so none has to be raised
             return ()
         used = room.subtract(current, unused_limits)
 
@@ -270,6 +270,7 @@ class NodePoolChangeSearch(Record):
                 served.update(pod.key for pod in node.pods)
                 if node.template.name == node_pool.name:
                     cheapest = sort_by_price(node.machines, node.requirements)[0]
+                    # A limit can also count nodes, and one node is 1000 thousandths.
                     capacity = room.total(capacity, cheapest.capacity, {room.NODES: 1000})
         return _Growth(frozenset(served), capacity)
 

@@ -97,7 +97,7 @@ class Reservations:
         The result is empty if the node needs no reservation. If the node needs one but none is
         free, return a `Postponed`, which says why the pod has to wait.
         """
-        if not self._free:
+        if not self._free:  # there are no reservations at all
             return frozenset()
         has_unreserved_offering = False
         has_full_reservation = False
@@ -292,6 +292,7 @@ class PlannedNode:
     def add(self, request: PodToProvision, fit: Fit) -> None:
         """Assign the pod to this node. `fit` is what the method `fit` has returned for the pod."""
         self.pods.append(request.pod)
+        # It is 0 before the first pod, and later changes only if instance types drop out.
         if not self._max_cpu_for_pods or len(fit.machines) < len(self.machines):
             self._max_cpu_for_pods = max(
                 machine.allocatable.get(CPU, 0) - group.needs.get(CPU, 0)
@@ -430,7 +431,8 @@ def launched_node(planned: PlannedNode, name: str) -> Node:
         intersect_requirements(requirements, machine.requirements.values()),
         offering.requirements.values(),
     )
-    # A label that may still have several values gets the first in alphabetical order.
+    # A label that may still have several values gets the first in alphabetical order. A label with
+    # only forbidden values (`complement`) is left out.
     labels = {
         key: min(requirement.values)
         for key, requirement in sorted(final_requirements.items())

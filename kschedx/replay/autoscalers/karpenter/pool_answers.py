@@ -77,7 +77,7 @@ class PoolAnswers(Record):
     """The NodePools that the pod is meant for, judging by their labels and taints."""
     snapshot: Snapshot
     catalogue: Catalogue
-    """The known instance types. `catalogue.partial` names the NodePools that may have others."""
+    """The known instance types. Its `incomplete_pools` are the NodePools that may have others."""
     launches: Launches
     plan_without_obstacles: Callable[[str], Plan]
     """Replays the pass as if the named NodePool were Ready, had no limits and were not sold out."""
@@ -142,7 +142,7 @@ class PoolAnswers(Record):
             return answer
         if obstacle is Obstacle.LIMIT:
             return replace(answer, obstacle=obstacle)
-        if obstacle is Obstacle.FAULT:
+        if obstacle is Obstacle.FAULT:  # the NodePool is not Ready
             assert answer.reason is not None
             return GroupAnswer(name, Why.ONCE_READY.of(reason=answer.reason), obstacle=obstacle)
         sold_out = self.launches.sold_out[name]
@@ -181,6 +181,7 @@ class PoolAnswers(Record):
             # The cause may be that the node class has no subnet in any zone of the NodePool.
             zones = template_requirements(node_pool).get(ZONE)
             subnet_zones = tuple(sorted({subnet.zone for subnet in node_class.status.subnets}))
+            # With `complement`, the values are forbidden zones, so the allowed ones are not known.
             allowed_zones = zones.values if zones and not zones.complement else None
             if (
                 allowed_zones is not None

@@ -469,7 +469,7 @@ class _Pass:
     ) -> frozenset[ParsedInstanceType] | LimitReached:
         """Return the instance types that the NodePool's limits still allow, or else a refusal."""
         unused_limits = self._limits[template.name]
-        if unused_limits.get(room.NODES, 1) == 0:
+        if unused_limits.get(room.NODES) == 0:  # it limits the number of nodes, and has them all
             return LimitReached(template.name, unused_limits, nodes=True)
         return template.machines_within(unused_limits) or LimitReached(template.name, unused_limits)
 

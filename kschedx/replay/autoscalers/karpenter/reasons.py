@@ -95,7 +95,8 @@ def _values_phrase(requirement: KarpenterRequirement, if_allowed: Why) -> Reason
     limits = (requirement.at_least, requirement.at_most, requirement.min_values)
     if not requirement.values or any(limit is not None for limit in limits):
         return Why.QUOTED.of(text=messages.condition_text(requirement))
-    why = Why.NOT_IN if requirement.complement else if_allowed
+    lists_forbidden_values = requirement.complement
+    why = Why.NOT_IN if lists_forbidden_values else if_allowed
     return why.of(text=messages.values_text(requirement, ", "))
 
 
@@ -165,9 +166,8 @@ def _no_instance_type_reason(
         for instance_type in with_offering
         if room.fits(request.needs, instance_type.allocatable)
     ]
-    if (
-        refusal.unused_limits and large_enough
-    ):  # `left` is set only if the limits ruled out some types
+    # `unused_limits` is set only if the limits have ruled out some types.
+    if refusal.unused_limits and large_enough:
         return _exhausted_limit(refusal.unused_limits, limits, large_enough, Why.LIMIT_FOR_POD)
     return _too_large_reason(with_offering, template, request)
 

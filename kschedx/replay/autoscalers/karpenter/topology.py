@@ -84,7 +84,7 @@ class Topology:
         # Visit only the nodes with a pod whose anti-affinity covers a waiting pod's namespace.
         ids_by_namespace = nodes.grouped(_repelled_namespaces)
         repelling_ids: set[str] = set()
-        for namespace in (None, *self._waiting_namespaces):
+        for namespace in (None, *self._waiting_namespaces):  # None stands for any namespace
             repelling_ids.update(ids_by_namespace.get(namespace, ()))
         for state in nodes.sorted_by_name(repelling_ids):
             for pod in state.pods:
@@ -95,7 +95,7 @@ class Topology:
 
     def update(self, pod: Pod) -> None:
         """Register the pod's current topology rules, replacing those that it had before."""
-        self._add_inverse_anti_affinity(pod, {})
+        self._add_inverse_anti_affinity(pod, node_labels={})  # the pod has no node yet
         if not (pod.spec.affinity or pod.spec.topology_spread_constraints):
             self._rules.by_owner.pop(pod.key, None)
             return
@@ -155,6 +155,7 @@ class Topology:
             domains = requirements.get(rule.topology_key, any_value_requirement(rule.topology_key))
             # A planned node may still end up in several domains. Anti-affinity then blocks them
             # all, while the other rules count the pod only if its domain is certain.
+            # With `complement`, the values are forbidden domains and not possible ones.
             has_one_domain = len(domains.values) == 1 and not domains.complement
             if rule.kind == ANTI_AFFINITY or has_one_domain:
                 rule.record(domains.values)

@@ -205,6 +205,7 @@ class TopologyGroup:
         `pod_domains` and `node_domains` are what the label requirements of the pod and of the node
         allow.
         """
+        # A node has just one hostname, so there is nothing to choose: only that host is checked.
         if self.topology_key == HOSTNAME and len(node_domains.values) == 1:
             (host,) = node_domains.values
             allowed = [host] if self._allows_host(pod, pod_domains, host) else []

@@ -113,7 +113,7 @@ class NotSelected(DeviceObstacle):
     def describe_values(self) -> str:
         descriptions = []
         for cel_path, value in self.readings:
-            if cel_path == "device.driver":
+            if cel_path == "device.driver":  # only attributes and capacities are shown
                 continue
             shown = "missing" if value is None else value + self._near_miss_hint(value)
             descriptions.append(f"{_last_name(cel_path)} is {shown}")

@@ -98,6 +98,7 @@ class TooFewDevices(CompoundCause):
         """Return clauses on the node's devices and on its unusable pools."""
         clauses: list[str] = []
         for request in self.unmet_requests:
+            # `groups` has the node's devices, and is empty if there are none to describe.
             if request.groups and self._has_several_requests:
                 clauses += prefix_clauses(f"{request.name} finds", request.describe_devices())
             elif request.groups:

@@ -119,6 +119,7 @@ class KubeScheduler(PodByPodScheduler):
         profile = self.profile_for(pod)
         if profile is None:
             served = tuple(sorted(self.profiles))
+            # No plugin gives this verdict, so the plugin's name is empty.
             return PluginResult("", (SchedulerNotServed(pod.pod.spec.scheduler_name, served),))
         for plugin in profile.pre_enqueue:
             causes = tuple(plugin.hold(pod, cluster))
@@ -152,7 +153,8 @@ class KubeScheduler(PodByPodScheduler):
         shared_key = repr((pod.namespace, labels, annotations, metadata.controller))
         shared_key += spec_text(pod.pod.spec)
         nominated = pod.pod.status.nominated_node_name
-        # In these cases, the pod's result may differ from that of its replicas.
+        # In these cases, the pod's result may differ from that of its replicas. `Reads.NAME` means
+        # that some plugin may read the whole pod, and not only its namespace and spec.
         if nominated or pod.terminating or profile is None or profile.reads(pod) is Reads.NAME:
             return repr((pod.name, metadata.uid, nominated, pod.terminating)) + shared_key
         return shared_key
@@ -190,7 +192,7 @@ class KubeScheduler(PodByPodScheduler):
         view = cluster.nodes[node]
         try:
             rules = self.rules(pod, cluster)
-            if rules.devices is None:
+            if rules.devices is None:  # the pod needs no devices
                 return ()
             rules.trace(view, every=False)
         except CycleError:
@@ -286,9 +288,8 @@ class KubeScheduler(PodByPodScheduler):
         if attempt.feasible:
             return self._score(attempt, filters.profile, cluster)
         if attempt.outcome is FilterResult.NOT_CHECKED:
-            return (
-                attempt  # the pod may fit after all, so neither preemption nor a message is known
-            )
+            # The pod may fit after all, so neither preemption nor a message is known.
+            return attempt
 
         # No node fits. Preemption can help only where the outcome is UNSCHEDULABLE.
         narrowed_by = attempt.narrowed_by

@@ -214,6 +214,8 @@ class DecisionCache(Decisions):
         charge_work(Units.POD_DECIDED)
         fully_cached = self._update_rejections(pod, cluster, entry)
         rejections = fully_cached or self._partly_cached_rejections(pod, cluster, entry)
+        # Without cached results (None), or with rules that were not checked, a pod that may fit
+        # needs the full cycle below.
         if rejections is not None and not rejections.fitting_nodes:
             if _needs_dry_runs(pod, cluster):
                 return self._decide_by_preemption(pod, cluster, rejections, entry)
@@ -359,6 +361,7 @@ class DecisionCache(Decisions):
         budgets_outdate_results = dry_runs.update_budgets(cluster.snapshot.all(PodDisruptionBudget))
         if budgets_outdate_results:
             rejections.preemption_decisions = {}
+        # The cached decision is stored under the value of `with_ties` with which it was made.
         if self.with_ties in rejections.preemption_decisions and not pod.is_nominated:
             return rejections.preemption_decisions[self.with_ties]
 
@@ -394,11 +397,10 @@ class DecisionCache(Decisions):
         if len(rejections.fitting_nodes) == 1:
             return Decision(tuple(rejections.fitting_nodes), node_count=len(cluster.nodes))
         profile = rejections.filters.profile
-        if not profile.scores_known:
+        if not profile.scores_known:  # the profile has a score plugin that is not modelled
             return None
-        feasible = [
-            cluster.nodes[name] for name in rejections.fitting_nodes
-        ]  # the order does not matter
+        # The order of the nodes does not matter.
+        feasible = [cluster.nodes[name] for name in rejections.fitting_nodes]
         try:
             winners = top_scorers(score_nodes(profile, pod, cluster, feasible))
         except CycleError:

@@ -104,7 +104,7 @@ class Filters(PluginRules):
             result = self._prepared[plugin.name] = plugin.prepare(self.pod, cluster)
             if result.rejects:
                 verdict = PluginResult(plugin.name, result.rejects)
-                if verdict.outcome is FilterResult.UNRESOLVABLE:
+                if verdict.outcome is FilterResult.UNRESOLVABLE:  # no eviction can help
                     return verdict
                 if verdict.outcome is FilterResult.NOT_CHECKED:
                     self.not_checked += (verdict,)
@@ -116,7 +116,7 @@ class Filters(PluginRules):
                 before = self.narrowed_to
                 self.narrowed_to = result.nodes if before is None else before & result.nodes
                 self.narrowed_by = tuple(sorted((*self.narrowed_by, plugin.name)))
-                if not self.narrowed_to:
+                if not self.narrowed_to:  # no node is left, and no single plugin is named for it
                     return PluginResult(
                         "", (ExcludedByPreFilter(self.narrowed_by, simultaneously=True),)
                     )

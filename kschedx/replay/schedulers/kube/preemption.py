@@ -5,6 +5,9 @@ all pods of lower priority, then put back as many as possible, the most importan
 that cannot be put back are the victims, and the node is a "candidate". The best candidate wins.
 The last part of the module builds the text that preemption adds to the scheduler's message.
 
+A filter's outcomes are ordered FITS < NOT_CHECKED < UNSCHEDULABLE < UNRESOLVABLE. The last two are
+rejections, and evictions can help only against UNSCHEDULABLE.
+
 Upstream: framework/plugins/defaultpreemption/default_preemption.go, framework/preemption/
 preemption.go, pkg/scheduler/util/utils.go (v1.35.4; framework/preemption/util.go of v1.37.2).
 Differences: every potential node is tried; upstream stops at a random sample in large clusters.
@@ -197,7 +200,7 @@ def dry_run(
         else:
             victims.append(other)
             victims_by_filter.append(other)
-    if not victims:
+    if not victims:  # the pod fits beside all of them, and a node without victims is no candidate
         return NodeTrace(node.name)
 
     if violated:  # otherwise the victims are already in this order
@@ -259,6 +262,7 @@ def _may_outrank(
     if best.violations or node.lowest_priority < best_priority:
         return True
     # To win, the node needs fewer victims of that priority, or as many that started later.
+    # `least_important` has the node's pods of its lowest priority.
     pods = node.least_important if node.lowest_priority == best_priority else ()
     if len(pods) >= victim_count and node.least_important_starts[-victim_count] > best_start:
         return True
