@@ -5,6 +5,8 @@ dry run, and so is a pod from its template. That shows what webhooks and policie
 add. A `DryRunQuestion` describes one such write. With --read-keys, the key names of the Secrets and
 ConfigMaps that new pods need are read. The results are stored in the snapshot, where the simulation
 finds them.
+
+A `Reply` with the status 0 has no answer from the server. Its message says why not.
 """
 
 import itertools
@@ -91,6 +93,7 @@ def _with_keys(snapshot: Snapshot, writes: Sequence[Write], cluster: ClusterConn
     keys_by_name: dict[tuple[str, str, str], frozenset[str] | None] = {}
     for name, result in zip(names, results, strict=True):
         # If the keys cannot be read, the result says whether the object may exist all the same.
+        # With True, the name gets no entry, so that its keys stay unknown.
         if not isinstance(result, bool):
             keys_by_name[name] = result
         elif not result:

@@ -303,6 +303,7 @@ def check(
         display,
         autoscaler,
         settings,
+        # A new baseline must have all findings, including those that the old one accepts.
         accepted=_read_baseline(settings.baseline) if write_baseline is None else [],
         assumed_nodes=(nodes or _DEFAULT_NODE_COUNT) if no_cluster else 0,
         guesses_nodes=no_cluster and nodes is None,

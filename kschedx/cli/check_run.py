@@ -219,10 +219,12 @@ class CheckRun(Record, dict=True):
         """Return whether the input has to be rendered before it can be checked."""
         if rendering.needs_repository:
             return True
+        # Disabling the rule about unrendered charts also turns off the rendering.
         if RULE_OF_TOPIC[RiskTopic.NOT_RENDERED].code in self.settings.disabled:
             return False
         for file in files:
             # A pre-commit hook names single files, and skips those that are not plain manifests.
+            # A file is `discovered` if it was found in a folder, and not named by the user.
             may_be_skipped = self.skips_others and not file.discovered
             if file.name != STDIN_NAME and not may_be_skipped and needs_rendering(file):
                 return True
@@ -305,6 +307,7 @@ class CheckRun(Record, dict=True):
         say.
         """
         snapshot, setup = cluster or self._cluster_for(change, quiet=True)
+        # The options differ from their defaults with --dry-run=server or --read-keys.
         if asks and self.asking != ServerQueryOptions():
             from kschedx.answers.written_objects import writes_of_manifests
 
@@ -316,6 +319,7 @@ class CheckRun(Record, dict=True):
         if not self.guesses_nodes:
             return report
 
+        # The number of nodes is only a guess, so see whether an error goes away with more of them.
         def check_with(nodes: int) -> CheckReport:
             snapshot, setup = self._cluster_for(change, nodes, quiet=True)
             return check(snapshot, change, setup, with_fixes=False)

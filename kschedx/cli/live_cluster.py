@@ -119,6 +119,7 @@ class LiveCluster:
         Return None unless `snapshot` came from the live cluster, and that cluster has a metrics
         API.
         """
+        # `as_stored` marks a live cluster, and `not_asked` has the kinds that were not read so far.
         if not (snapshot.as_stored and "PodMetrics" in snapshot.not_asked):
             return None
         from kschedx.model.snapshot.live.metrics import read_metrics
@@ -136,7 +137,7 @@ class LiveCluster:
 
         `find_writes` returns the writes that the user's change would make to a given snapshot.
         """
-        if options == ServerQueryOptions():
+        if options == ServerQueryOptions():  # neither option is given
             return snapshot
         from kschedx.cli.asking import with_server_answers
 

@@ -68,6 +68,7 @@ def _is_known_change(write: Write, before: Snapshot) -> bool:
 
     If the object's kind was not read, its manifest may be the same as what the cluster has.
     """
+    # `before` and `after` are the object's documents; `new` is None for a kind without a type.
     was_compared = write.before is not None
     is_edit = write.after is None  # such as a patch, which names only what it changes
     if was_compared or is_edit:
@@ -117,6 +118,7 @@ def _describe_failed_rollout(old: Object, new: Object, before: Snapshot) -> str:
     is_known = isinstance(new, APPLIED_WORKLOADS)
     if not (is_known and isinstance(new, Rollable) and isinstance(old, Rollable)):
         return ""
+    # With the strategy OnDelete, `replaces_pods` is False.
     if new.paused or not new.replaces_pods:
         return ""
     ready = sum(pod.ready and not pod.terminating for pod in pods_of(before, old))

@@ -3,6 +3,9 @@
 With --dry-run=server, kschedx tries the writes on the real API server. The notes then repeat the
 server's warnings, and say what the dry runs did not test. Without that option, one note says which
 policies or webhooks would see the change.
+
+A snapshot's `dry_runs` is None without that option. A write's `old` and `new` are the typed
+objects, and `before` and `after` their documents, which a kind without a type can have too.
 """
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
@@ -57,6 +60,7 @@ def dry_run_notes(writes: Sequence[Write], cluster: Snapshot, *, deletes: bool) 
     # For each object, a clause on why the server refuses its pods; empty if it does not.
     pod_refusals = {write.name: write.dry_run.confirmation for write in writes}
     for name_parts, dry_run in cluster.next_pods.items():
+        # `next_pods` are dry runs of one more pod of a workload. A refused one has `pod_codes`.
         if dry_run.pod_codes:
             pod_refusals[ObjectName(*name_parts)] = dry_run.pod_refusal
     refused = (name for name, clause in pod_refusals.items() if clause)
@@ -73,6 +77,7 @@ def _name_untested(
     """Return the objects, pods and deletions that no dry run has tested, in words for the user."""
     names = []
     for write in writes:
+        # The server has answered this write: it accepts it, is unclear, or refuses its pods.
         if write.dry_run.is_accepted or write.dry_run.doubt or pod_refusals[write.name]:
             continue
         if not (write.is_unchanged or write.refusals or write.is_deletion):

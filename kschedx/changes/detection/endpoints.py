@@ -173,6 +173,7 @@ class Endpoints(Record, dict=True):
         """Return the labels of a real pod that nothing in the change takes from its successor."""
         old = self._workload_before(name)
         new = self._workload_after(name)
+        # A bare pod has no successor.
         if pod.metadata.controller is None and new is None:
             return {}
         changed = set[str]()
@@ -217,7 +218,7 @@ class Endpoints(Record, dict=True):
         rollable = as_rollable(old)
         if rollable is None or (old.templates == new.templates and not rollable.is_rolling_out):
             return False
-        if not rollable.service_annotation:
+        if not rollable.service_annotation:  # this kind's controller switches no Service
             return True
         # The controller marks its Services with an annotation. A snapshot file lacks that, and the
         # Service is then taken to be the controller's, as hardly any other would select this hash.

@@ -51,11 +51,13 @@ def leftover_notes(result: ChangeResult) -> Iterator[str]:
         last_writes |= {name: Write(None, None) for name in end.request.deleted_untracked_names}
         last_writes |= {write.name: write for write in end.writes if not write.refusals}
     deletions = {name: write for name, write in last_writes.items() if write.is_deletion}
+    # A deletion that `orphans`, as with --cascade=orphan, leaves the pods running.
     deleted_with_pods = (write.old for write in deletions.values() if not write.orphans)
     workloads = [item for item in deleted_with_pods if isinstance(item, Workload)]
     yield from _claim_notes(workloads, result)
     # A deletion without a name, or that of a whole namespace, removes objects that are not known.
     is_vague = any(not name.name or name.kind == Namespace.kind_name for name in deletions)
+    # A command `is_undecided` if a doubt leaves it open whether the command completes.
     if not (is_vague or any(command.end.request.is_undecided for command in result.commands)):
         yield from _reference_notes(list(deletions), last_writes, result)
 

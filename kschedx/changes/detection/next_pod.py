@@ -66,6 +66,7 @@ class ScaleUps:
             charge_work(Units.NODE_IN_SCALE_UP * len(self._world.cluster.nodes))
             answer = scale_up(self._world, pod, self._model)
             is_known = answer is not None and not answer.undecided
+            # `trouble` is a reason why the new node may never run the pod.
             adds = bool(answer and answer.adds_node and not answer.trouble)
             self._answers[key] = adds if is_known else None
         return self._answers[key]
@@ -179,6 +180,7 @@ class NextPod(Record, dict=True):
             return None
         # First try the cheap tests, which stop at one node that fits.
         if usual_node is None:
+            # With `others=0`, one fitting node is enough.
             if find_node_with_alternatives(pod, cluster, scheduler, others=0):
                 return True
         elif (rules := scheduler.rules_if_tried(pod, cluster)) and rules.fits(usual_node):
@@ -220,4 +222,6 @@ class NextPod(Record, dict=True):
             return Summary(reason, rows, symptom="a new pod would stay Pending")
         if self.lack and self.lack.is_certain:
             return Summary(self.lack.clause)
-        return replace(pending_summary(self.evidence(), ""), symptom="a new pod would stay Pending")
+        return replace(
+            pending_summary(self.evidence(), name=""), symptom="a new pod would stay Pending"
+        )

@@ -170,6 +170,7 @@ class NextRestarts(Record, dict=True):
         # Each value is an ordered set.
         workloads_by_reason: dict[tuple[str, DoubtCode], dict[ObjectName, None]] = {}
         for owner, restart in self._restarts:
+            # `starts.doubts` has the workloads whose start the simulation itself already doubts.
             is_reported = owner in self.failing or owner in self.world.starts.doubts
             if not is_reported and (why := self._why_unknown(owner, restart)):
                 code = doubt_code(restart.lack) if restart.lack else DoubtCode.NOT_READ
@@ -184,7 +185,7 @@ class NextRestarts(Record, dict=True):
         after = self.world.snapshot
         source = restart.source
         namespace = owner.namespace
-        if restart.lack:
+        if restart.lack:  # something such as a Secret may be missing
             return restart.lack.clause
         removed_kinds = self._removed_kinds.get(namespace, set())
         if not removed_kinds.isdisjoint(CONFIG_KINDS) and requirements_of(source, after) is None:

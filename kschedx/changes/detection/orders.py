@@ -76,6 +76,8 @@ def simulate_orders(
 def with_targets_and_commands(result: ChangeResult) -> ChangeResult:
     """Return `result` with the workloads that its worst run writes, and a script's commands."""
     world = result.world
+    # Targets serve the tests of what follows a change, such as the next restart. The world's
+    # `subjects` are the workloads that the change alters on purpose.
     if result.looks_ahead:
         written = filter(None, map(world.store.workloads.get, sorted(world.subjects)))
         old_workloads = world.initial.store.workloads
@@ -177,6 +179,7 @@ def _effects_over_orders(
     With `samples`, further orders may be simulated. Their runs are appended to `runs`.
     """
     first = runs[0]
+    # A simulation has `settled` if it has reached a final state.
     if not (samples and first.world.settled):
         return first.effects, False
     if _is_large_drain(first):
@@ -219,6 +222,7 @@ def pods_compete(world: World) -> bool:
             # The pod has no node, and another new pod may have taken its place.
             return any(may_run_on(live.view, node) for node in node_by_pod.values())
         its_node = node_by_pod[live.key]
+        # On a node that the autoscaler has added, the order matters only if the scale-up varies.
         if its_node.name in world.scaled_up:
             return world.scale_up_varies
         others = (other for other in new_pods.values() if other is not live)

@@ -190,6 +190,7 @@ class ChangeResult(Record, dict=True):
     @cached_property
     def doubted_starts(self) -> Sequence[tuple[ObjectName, StartObstacle]]:
         """The workloads whose pods start in the simulation, but may not in the real cluster."""
+        # For manifests, these doubts are among the `manifest_doubts`.
         doubts = self.world.starts.doubts if self.manifest_doubts is None else {}
         return [(ObjectName(*owner), obstacle) for owner, obstacle in doubts.items()]
 

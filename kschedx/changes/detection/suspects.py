@@ -84,6 +84,7 @@ def fields_for_invalid(refused: InvalidField) -> tuple[SuspectField, ...]:
         Where(("metadata", "name"), str(key)[1:-1]) if str(key).startswith("[") else key
         for key in refused.path or refused.field.split(".")
     )
+    # Nothing is known about the value of an unknown field, so it may be a credential too.
     may_be_secret = refused.fault is ValidationFault.UNKNOWN_FIELD or (
         refused.fault is ValidationFault.VALUE and not _FREE_TEXT.isdisjoint(path)
     )
@@ -146,6 +147,7 @@ def fields_for_obstacle(obstacle: StartObstacle) -> tuple[SuspectField, ...]:
         container = Where(("name",), obstacle.container)
         groups = ("containers", "initContainers")
         return tuple(in_pod(group, container, *obstacle.path) for group in groups)
+    # `value` is the field's value if that looks like a slip. `path` is in the pod spec here.
     if obstacle.value:
         *parents, key = obstacle.path
         return (in_pod(*parents, Where((key,), obstacle.value), key), in_pod(parents[0]))
@@ -211,6 +213,7 @@ def _blame_requests(evidence: Evidence) -> Iterator[SuspectField]:
     another reason.
     """
     shortage = evidence.shortage
+    # `others` are the nodes with another reason. No request sets the number of pods on a node.
     if shortage is not None and not shortage.others and shortage.resource != PODS:
         yield from request_fields(evidence.pod.spec, shortage.resource)
 

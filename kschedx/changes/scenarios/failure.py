@@ -88,6 +88,7 @@ class SimulatedFailure(Record, dict=True):
         evicts none of them. The real controller taints one or two nodes before it stops.
         """
         world = self.world
+        # `why_no_eviction` has the failed nodes whose pods the node controller does not evict.
         if not (world.why_no_eviction and effect.ends_with_fewer_pods):
             return effect
         if all(map(world.is_dead, world.cluster.nodes)):
@@ -161,6 +162,7 @@ def _without_lost_daemons(effect: Effect, lost: int) -> Effect:
     if not lost:
         return effect
     wanted = min(effect.wanted, effect.before - lost)
+    # The DaemonSet has lost no pod besides those on the failed nodes.
     is_spared = effect.lowest.min >= wanted
     return replace(
         effect,

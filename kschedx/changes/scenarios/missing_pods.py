@@ -33,6 +33,7 @@ def why_pods_are_missing(world: World, owner: Owner, new_pod: str = "") -> Summa
 
     `new_pod` is what to call a pod with a generated name, such as "its new pod".
     """
+    # `stopped_because` says why the control plane has stopped; it is empty while that works.
     if failure := world.stopped_because or why_workload_failed(world, owner):
         return Summary(failure)
     pods = active_pods_of(owner, world.store)

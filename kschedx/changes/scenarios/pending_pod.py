@@ -48,6 +48,7 @@ def with_rollout_deadlock(evidence: Evidence, world: World) -> Evidence:
     Return the evidence unchanged if the pod fits a node, or is not rejected by the nodes.
     """
     attempt = evidence.attempt
+    # `held` and `prefilter` are rejections before any node is tried. `winners` are nodes that fit.
     is_rejected_by_nodes = attempt.held is None and attempt.prefilter is None
     if attempt.winners or not (is_rejected_by_nodes and world.scheduler.serves(attempt.pod)):
         return evidence
@@ -67,6 +68,7 @@ def with_autoscaler(evidence: Evidence, world: World) -> Evidence:
     Return the evidence unchanged if the autoscaler has no answer, or adds a node that will work.
     """
     answer = scale_up(world, evidence.pod)
+    # `trouble` is a reason why the new node may never run the pod.
     if answer is None or (answer.adds_node and not answer.trouble):
         return evidence
 

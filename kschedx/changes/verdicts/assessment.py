@@ -5,6 +5,10 @@ risk. The worst risk gives the verdict, such as "Stuck" or "Unsafe". An `Assessm
 answer in three parts: the opening sentences (`text`), labelled lines such as "Why: ..." (`rows`),
 and a table of each workload's Ready pods (`table`). Much of the code keeps these parts from
 repeating each other. A row or line marked `is_detail` is shown only with --details.
+
+A risk has an `effect` if it is about a workload's Ready pods, and that workload is then in the
+table. Its `part_of` is a clause on a deleted namespace, if the risk comes from that deletion; else
+it is empty.
 """
 
 from collections import Counter

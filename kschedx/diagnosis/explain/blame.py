@@ -33,6 +33,7 @@ def gets_further(repair: Repair | None, evidence: Evidence) -> bool:
     if repair is None or not evidence.remaining_groups:
         return True
     after = repair.replay(evidence)
+    # `after` is None if the pod may then get a node, or cannot be replayed.
     if after is None or _last_stage(after) > _last_stage(evidence):
         return True
     nodes = evidence.funnel.remaining_nodes

@@ -237,6 +237,7 @@ class BrokenActors(Actors):
 
         def failures_of(need: Need, evidence: Evidence) -> list[ActorFailure]:
             leads = leads_for(need, evidence)
+            # Only a lead that is strong enough for the first sentence of an answer counts.
             return [ActorFailure(lead.message, lead.state) for lead in leads if lead.in_headline]
 
         # Ask on behalf of an empty pod first. A failure that shows even then concerns every pod.

@@ -188,6 +188,7 @@ class Evidence(Record, dict=True):
         Empty if an autoscaler would add a node for the pod.
         """
         shortage = self.shortage
+        # `others` are nodes that the pod may use, but that reject it for another reason.
         if shortage is None or shortage.others or self.gets_new_node:
             return frozenset()
         return frozenset(filter(shortage.exceeds_all, shortage.short_everywhere))
@@ -257,10 +258,11 @@ class Evidence(Record, dict=True):
         These nodes reject the pod although no permanent cause, such as a label or a taint, rules
         them out. If every node has a permanent cause, they are those that pass the most checks.
         """
+        # `winners` are the best nodes that fit the pod.
         return () if self.attempt.winners else self.funnel.remaining_groups
 
     def common_causes(self, kind: type[C]) -> dict[str, C]:
-        """Return the main cause on each node in `left`, by node name, if all have the type `kind`.
+        """Return the main cause on each node of `remaining_groups`, if all have the type `kind`.
 
         The result is empty if any of these nodes has a main cause of another type.
         """

@@ -291,9 +291,8 @@ class GroupExplanation(Record):
         """What happens if nobody acts; None if that is not known."""
         if lead_outlook := next((lead.outlook for lead in self.leads if lead.outlook), None):
             return lead_outlook
-        if (
-            self.stalled_rows
-        ):  # the real Volcano does not act as replayed, so nothing can be predicted
+        # If the real Volcano does not act as replayed, nothing can be predicted.
+        if self.stalled_rows:
             return None
         if self.state is GroupState.MAKES_ROOM:
             return waiting_outlook("those pods have terminated")
@@ -379,6 +378,7 @@ def explain_group(
     # Compare the replay with what the real Volcano has done.
     should_have_acted = bound_nodes or evicted or state is GroupState.ADMITTED
     stalled = tuple(_stalled_rows(group, evicted, cluster)) if should_have_acted else ()
+    # The replay evicts pods, but the real Volcano has had time to, and reports a reason instead.
     is_refused = bool(stalled and evicted) and any(
         quoted_reason(cluster.waiting[member.pod].pod)
         for member in waiting
@@ -468,7 +468,7 @@ def _stalled_rows(group: Group, evicted: Sequence[str], cluster: ClusterView) ->
     objects: list[Object] = [*waiting, *victims]
     if not objects and (pod_group := cluster.snapshot.get(PodGroup, group.key)):
         objects = [pod_group]
-    # `calendar.seconds` is negative for a time in the past.
+    # `seconds_from_start` is negative for a time in the past.
     created = (
         cluster.calendar.seconds_from_start(item.metadata.creation_timestamp) or 0
         for item in objects

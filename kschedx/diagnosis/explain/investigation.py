@@ -461,6 +461,8 @@ def leads_for(need: Need, evidence: Evidence, path: frozenset[str] = frozenset()
     lead = lead_about_faulty_actor(
         actor, evidence, partial(_investigate_actor, evidence, path | {evidence.pod.key})
     )
+    # The actor shows no fault, but should have met the need by now. A need is `certain` if its
+    # nodes are meant to meet it.
     if lead is None and need.overdue and need.certain and actor.state is not ActorState.ABSENT:
         lead = lead_about_idle_actor(actor, evidence)
     # The actor is blamed only if its work would bring the pod closer to a node.
@@ -525,6 +527,7 @@ def _rows_after_waiting(evidence: Evidence) -> Iterator[Row]:
     outcome = evidence.waiting_outcome
     if outcome is None or outcome.not_checked:
         return
+    # These are the numbers of the pods that wait now, and of those that get a node.
     if not outcome.waiting or outcome.placed != outcome.waiting:
         return
     naming = Naming(evidence.cluster, evidence.pod.namespace)

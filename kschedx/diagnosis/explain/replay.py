@@ -3,6 +3,9 @@
 To *replay* is to compute what the real scheduler would decide now. Besides the attempt itself,
 `replay_pod` tries variants, such as the cluster without its terminating pods, or a gated pod
 without its gates. For a pod that already has a node, it describes the pod's state there instead.
+
+An attempt is `held` if the scheduler does not try the pod, as with a scheduling gate. It has a
+`prefilter` if the pod is rejected before any node is checked, and `winners` if a node fits.
 """
 
 from collections.abc import Callable, Mapping

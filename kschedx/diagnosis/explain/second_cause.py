@@ -89,6 +89,7 @@ def repair_of_nodes(evidence: Evidence) -> Repair | None:
     [stage] = stages
     by_node = evidence.causes.by_node
     for node in nodes:
+        # Stages are ordered like the checks, so a greater one comes later, as CAPACITY does.
         has_further_cause = any(stage_of(cause) > stage for cause in by_node[node])
         if not has_further_cause:
             return None
@@ -121,6 +122,7 @@ def repair_of_claims(evidence: Evidence) -> Repair | None:
     The repair removes those volumes from the pod. Return None unless the pod has such claims, and
     all nodes would reject it even without them.
     """
+    # `also_blocked` says what the nodes have against the pod, apart from its unbound claims.
     further = evidence.also_blocked
     if further is None or further.refusing_count < further.node_count or not further.unknown_claims:
         return None

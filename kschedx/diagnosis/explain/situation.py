@@ -159,6 +159,7 @@ def _classify_tried(
         return Situation.WAITING_FOR_TERMINATING
     if attempt.outcome is FilterResult.NOT_CHECKED:
         return Situation.NOT_CHECKED
+    # `prefilter` is a rejection before any node is checked, such as for an unbound claim.
     return None if attempt.prefilter is None else Situation.REJECTED_BEFORE_NODES
 
 
@@ -172,6 +173,7 @@ def classify_unschedulable(
     """
     if preemption is not None and preemption.nodes:
         return Situation.PREEMPTION_WILL_HELP
+    # Each of these fields is set if that scenario, such as one without terminating pods, helps.
     if what_if.after_terminating is not None:
         return Situation.WAITING_FOR_TERMINATING
     if what_if.deadlock is not None or what_if.outdated is not None:

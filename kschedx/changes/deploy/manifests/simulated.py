@@ -179,6 +179,7 @@ class SimulatedApply(Record, dict=True):
         owners = {target.owner for target in self.plan.targets_without_new_pods}
         reader = replace(self.result.reader, subjects=owners)
         effects = map(reader.effect, sorted(owners & self.world.store.workloads.keys()))
+        # An effect has `disruptions` if something else has stopped its pods, such as a preemption.
         return tuple(effect for effect in effects if not effect.disruptions)
 
     @property
@@ -394,11 +395,13 @@ def _object_after_write(manifest: Object, plan: ApplyPlan, server: Release) -> O
     before = plan.cluster.get(type(manifest), key_of(manifest))
     if before is not None:
         write = plan.sync.write_of(manifest)
+        # Without a written version, as when the deploy tool skips it, the object stays as it is.
         return (write and write.new) or before
     item = apply_defaults(manifest, server)
     if isinstance(item, PersistentVolume):
         # A new volume is Pending, but the volume controller makes it Available at once.
         return replace(item, status=PersistentVolumeStatus(phase="Available"))
+    # `assumed_nodes` is set only in the cluster that `check --no-cluster` invents.
     if isinstance(item, Node) and plan.before.assumed_nodes:
         return _as_assumed_node(item, plan.before)
     return item

@@ -4,6 +4,10 @@ It answers "what does the cluster store after this deployment, and which manifes
 `Sync.writes` sends each manifest to kschedx's model of the API server, in the way that its deploy
 tool would, such as with a server-side apply. Each resulting `Write` has the object before and after
 the request, and the server's refusals.
+
+A "deployer" is the release, application or folder that a manifest belongs to. Of the tools, Helm
+`keeps_releases`. A method's `server_side` is True or False if that is decided, and None for "as the
+object was applied last".
 """
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
@@ -153,6 +157,7 @@ class Sync(Record, dict=True):
         method = replace(self.method, replaces=options.has(tool.replace))
         # In a real cluster, the owners of an object's fields show how Flux has applied it.
         is_flux = self.manifests.deployer(manifest.key).is_server_side
+        # So Flux's default is needed only without a cluster, which `assumed_nodes` stands for.
         wants_server_side = options.has(tool.server_side) or (is_flux and self.stored.assumed_nodes)
         if wants_server_side and method.server_side is not False:
             return replace(method, server_side=not method.replaces, forces_conflicts=True)
@@ -210,6 +215,7 @@ class Sync(Record, dict=True):
             for key in self.manifests.documents
             if key[0] == "CustomResourceDefinition"
         ]
+        # `touched` are the objects that would differ on the real server, which gets only dry runs.
         server.touched = {*map(ObjectName.of, self.pruned), *definitions}
         return server
 
@@ -231,6 +237,7 @@ class Sync(Record, dict=True):
         tool = self.manifests.deployer(manifest.key).tool or tool
         last = self.base.documents.get(manifest.key) if self.base else None
         options = self._options(manifest, old)
+        # With these options, the tool skips an object that exists or was applied before.
         if (old or last) and options.has(*tool.ignore, tool.create_only):
             return None
         method = self._method_for(manifest, old, tool)
@@ -240,8 +247,10 @@ class Sync(Record, dict=True):
             is_strict=method.server_side or is_flux,
             drops_unknown_fields=is_flux and _is_converted_by_flux(manifest),
         )
+        # With --dry-run=server, the request is also tried on the real API server.
         if self.stored.dry_runs is not None:
             method = replace(method, dry_run_method=self._senders.method_for(manifest, old, method))
+        # Try an update, unless the object is a hook that the tool deletes before each run.
         if not self.manifests.hook_rules.deletes_first(item):
             write = server.apply(named, method, last.value if last else None)
             # An immutable field, for example, cannot be updated.

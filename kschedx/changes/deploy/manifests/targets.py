@@ -91,6 +91,7 @@ def _with_referenced_templates(written: list[Target], stored: Snapshot) -> Itera
     after = stored.with_objects(workloads_of(written))
     for target in (*written, *referring):
         item = target.workload and with_referenced_template(target.workload, after)
+        # A stored workload whose template stays the same takes neither branch, and is dropped.
         if item is not None and item != target.item:
             yield replace(target, item=item, change=difference_of(target.before, item))
         elif target.owner in place_by_owner:
@@ -131,6 +132,7 @@ def _target_of_manifest(manifest: Object, sync: Sync) -> Target:
     if write is None and before is not None:  # the deploy tool skips this manifest
         return Target(before, before, name, place, SAME)
     problems = write.refusals if write else []
+    # COMBINATION: a value conflicts with the stored object, or with the workload's other settings.
     refused = tuple(problem for problem in problems if problem.fault is ValidationFault.COMBINATION)
     if write is None or write.old is None or before is None:
         # The object is new, or the tool deletes it and creates it again.
@@ -150,6 +152,7 @@ def _target_of_manifest(manifest: Object, sync: Sync) -> Target:
         difference_of(before, item),
         refused,
         overwrites=tuple(field.removeprefix("spec.") for field in write.overwrites),
+        # The name of the apply that fails on the conflict, such as "helm upgrade"; empty if none.
         conflicts=sync.owners(before).deploy_tool.stops_at_conflicts if has_conflict else "",
     )
 

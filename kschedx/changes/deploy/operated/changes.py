@@ -114,6 +114,7 @@ class _Planner:
         def is_same(item: CustomResource) -> bool:
             before = old.get(ObjectName.of(item))
             after = new[ObjectName.of(item)]
+            # `stop_mark` is an annotation that leaves the resource without pods.
             return before is not None and (before.spec, before.stop_mark) == (
                 after.spec,
                 after.stop_mark,
@@ -130,10 +131,8 @@ class _Planner:
         # `before` is None if there are no pods yet, or if their replacement is not modelled.
         before = self._workloads.get(Owner.of(empty))
         workload_pod_names = {pod.name for pod in before.pods} if before else set()
-        is_run = (
-            whole.group,
-            whole.kind,
-        ) in STAGES_BY_KIND  # such as an Argo Workflow, whose pods finish
+        # A "run" is a resource such as an Argo Workflow, whose pods start in stages and finish.
+        is_run = (whole.group, whole.kind) in STAGES_BY_KIND
         staying = [] if is_run else list(_pods_outside_shrinking_sets(pods, sets, old_sets))
         other_pods = tuple(pod.key for pod in staying if pod.name not in workload_pod_names)
         change = replace(change, other_pods=other_pods)
@@ -166,6 +165,8 @@ class _Planner:
             return change
         if is_run:
             return self._plan_run(change, empty, new[change.shown], pods)
+        # KubeVirt derives the requests of a VirtualMachine that states none, so it has a best case
+        # too.
         if not pods and (stage := stage_of_machine_without_requests(sets)):
             return replace(change, stages=(self._plan_stage(change, empty, stage),))
         return self._plan_new_pods(change, empty, pods, old_sets, sets)
@@ -216,6 +217,7 @@ class _Planner:
             if pod.name in names and (resources := operators_of_pod(pod, self._cluster)):
                 kinds_with_pods.add(resources[0].kind)
         known_kinds = {pod_set.place.resource.kind for pod_set in sets}
+        # If a pod belongs to a kind of resource that no set comes from, that part was not read.
         if kinds_with_pods <= known_kinds:
             return self._plan_rollout(change, before, old_sets, sets)
         all_pods = replace(sets[0], replicas=before.replicas)
@@ -427,6 +429,7 @@ class _Planner:
             if old is not None and not old.replicas:
                 old = None  # this set had no pods, so another set has made the members
             nodes = None  # None means that the scheduler chooses the nodes
+            # `tied_to` is set if selected nodes or disks decide where the pods go.
             if pod_set.place.rules.tied_to:
                 nodes, members = tied_nodes(pod_set, members, self._cluster)
             pods_per_role[pod_set.role] += pod_set.replicas if nodes is None else len(nodes)

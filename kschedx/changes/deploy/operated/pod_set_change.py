@@ -136,6 +136,7 @@ def _pod_lacks_setting(setting: str, in_pod: Any, new: PodSet) -> bool:
     """Return whether a pod's value of a setting, `in_pod`, lacks something that `new` asks for."""
     wanted = value_at(new.spec, setting)
     generated = new.place.rules.anti_affinity  # the term that the operator adds by itself
+    # `tied_to` is set if the operator, and not the scheduler, decides the nodes of the pods.
     if setting == "affinity.nodeAffinity" and new.place.rules.tied_to:
         # The set's affinity selects the nodes, whereas a pod's affinity may only name its node.
         return False
@@ -210,6 +211,7 @@ def _update_containers(
                 in_pod, new.place.rules
             )
             result.append(_with_selected_image(changed, old, new) if is_main else changed)
+        # A container that only the old set states is dropped. One that neither states stays.
         elif name not in old_by_name:
             result.append(container)
     result += (container for name, container in unmatched.items() if name not in old_by_name)

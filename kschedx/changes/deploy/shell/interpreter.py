@@ -145,7 +145,7 @@ class Interpreter:
                 success = self._run_simple_command(statement.commands[0])
         except ShellError as error:
             self._refuse(error)
-            return True
+            return True  # a refused line counts as a success, so that later lines are read too
         if self._options["errexit"] and not is_tested and not self._require_known_success(success):
             self._runner.has_stopped = True
         return success
@@ -249,6 +249,7 @@ class Interpreter:
         manifest = None
         if not has_unknown_value(first):
             manifest = self._session.attempt(self._session.printed_manifest, first)
+        # `UNKNOWN` stands for text that could not be read, which has been refused already.
         return self._session.run(replace(last, stdin=manifest or UNKNOWN))
 
     def _run_display_pipe(self, first: Line, filters: Sequence[Line]) -> _Success:
@@ -266,7 +267,7 @@ class Interpreter:
         text, query_succeeds = self._session.query(query, "before xargs")
         xargs = self._session.attempt(parse_xargs, xargs_line.words[1:])
         succeeds = query_succeeds or not self._options["pipefail"]
-        if xargs is None:
+        if xargs is None:  # its arguments were refused
             return succeeds
         for words in xargs.commands(text, self._variables.characters):
             self._variables.steps.add(len(words))

@@ -82,6 +82,7 @@ class ShellSession:
         """
         arguments = kubectl_arguments(line.words)
         hint = "use kubectl get, or write out the value"
+        # Each `UNKNOWN, True` below is for a line that has been refused already.
         if UNKNOWN in program_of(line.words):
             return UNKNOWN, True
         if arguments is None:

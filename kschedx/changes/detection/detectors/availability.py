@@ -4,6 +4,10 @@ The input is an `Effect` for each workload: its Ready pods before the change, at
 the end. Those are ranges, because the change is simulated in several orders of events. A risk is
 certain if it shows in every order. For example, 3 Ready pods, then 0, and 3 in the end give the
 outage "Deployment shop/web would have no Ready pod for about 30s". A "loss" is a drop that lasts.
+
+An effect `is_subject` if the change is meant to alter its workload, and `is_bystander` if the
+workload loses pods to a change that is not about it. It `is_routine` if an operator expects the
+loss. Its `disruptions` are what has stopped its pods, such as an eviction.
 """
 
 import sys
@@ -54,6 +58,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     for position, risk in enumerate(risks):
         # Finding a cause takes a replay of the scheduler, so only the worst risks get one.
         yield explain_loss(risk, change) if position < change.options.max_explained_losses else risk
+    # This is why the controllers and the scheduler have stopped; empty while they work.
     if world.stopped_because:
         clause = "the control plane would stop, and replace no pod"
         # The weight puts this before the loss of any workload.
@@ -96,6 +101,8 @@ def explain_loss(risk: Risk, change: ChangeResult) -> Risk:
     if (summary := change.summaries.get(risk.effect.owner)) and summary.cause:
         return replace(risk, cause=summary.reason)
     world = change.worst_run_for(risk).world
+    # A loss has a cause already if it comes from a preemption. `new_pod` is what to call a pod with
+    # a generated name.
     new_pod = "" if risk.cause else "its new pod"
     why = why_pods_are_missing(world, risk.effect.owner, new_pod)
     if risk.cause and why.cause:  # the verdict has room for the preemption only
@@ -111,9 +118,8 @@ def _webhook_risks(world: World) -> Iterator[Risk]:
     interrupted = sorted(world.webhooks.interrupted.keys() - down_for_good)
     if not interrupted:
         return
-    if (
-        world.webhooks.possibly_refused
-    ):  # a webhook's own new pod was created while the webhook was down
+    # `possibly_refused` says that a webhook's own new pod was created while the webhook was down.
+    if world.webhooks.possibly_refused:
         yield _webhook_outage(
             interrupted, "until it is back, or for good if it refuses its own new pod"
         )

@@ -116,6 +116,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
             else change.before.get(PodDisruptionBudget, key)
         )
         old_pod_count = drains_before.count_pods(key) if old else 0
+        # The budget allowed no eviction before the change either.
         if old and old_pod_count and never_allows_eviction(old.spec, old_pod_count):
             continue
         if never_allows_eviction(budget.item.spec, budget.pods):
@@ -281,6 +282,7 @@ def _budgets_to_check(change: ChangeResult, in_manifests: Collection[str]) -> di
 def _at_autoscaler_minimum(target: Target, cluster: Snapshot) -> Object:
     """Return a target's workload, raised to its autoscaler's minimum if it has fewer replicas."""
     item = target.item
+    # With `scaling`, the item already has the replicas at which its autoscaler settles.
     if target.scaling or not (isinstance(item, Scalable) and item.replicas):
         return item
     scaler = scaler_of(ObjectIdentity.of(item), cluster)
@@ -334,6 +336,7 @@ class _Drains:
         fullest_first = sorted(pods_by_node, key=lambda node: (-pods_by_node[node], node))
         for node in fullest_first[:MAX_DRAINED_NODES]:
             staying_pods = [pod for pod in self.run(node).blocked if key_of(budget) in pod.budgets]
+            # `run` has given the node a summary only if its drain is sure to get stuck.
             if staying_pods and node in self.summaries:
                 blocked[node] = staying_pods
         return blocked

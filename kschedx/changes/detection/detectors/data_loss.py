@@ -157,6 +157,7 @@ def _describe_claims_of_stateful_set(
         name,
         f"{name} would lose its {inflect(len(claims), 'claim', 'claims')} {names}",
         f"{reason}, and {_data_fate(claims, before)}",
+        # The policy is empty if changing it would keep none of the claims.
         facts=ClaimsNotRetained(policy if follows_policy else "", without_pod),
         suspects=suspects.fields_at("spec.replicas"),
         amount=len(claims),
@@ -167,6 +168,7 @@ def _data_fate(claims: Sequence[PersistentVolumeClaim], cluster: Snapshot) -> st
     """Return a clause that says what becomes of the data of deleted claims."""
     volumes = [cluster.get(PersistentVolume, claim.spec.volume_name) for claim in claims]
     policies = {volume and volume.spec.persistent_volume_reclaim_policy for volume in volumes}
+    # With `assumed_nodes`, there is no real cluster, and so the reclaim policies are not known.
     if "Delete" in policies and not cluster.assumed_nodes:
         return "the volume and its data would be deleted too, as its reclaim policy is Delete"
     if policies == {"Retain"} and not cluster.assumed_nodes:

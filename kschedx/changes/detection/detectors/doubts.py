@@ -143,6 +143,7 @@ def _simulation_doubts(change: ChangeResult) -> Iterator[Doubt]:
     is_other_change = not change.summaries and world.snapshot is not world.initial.snapshot
     if not world.settled:
         yield ENDLESS_SUMMARY.as_doubt
+    # `not_checked` has the pods for which the simulation could not decide.
     elif world.not_checked:
         yield undecided_summary(world).as_doubt
     elif is_other_change and (message := describe_unseen_pods(world.snapshot)):
@@ -166,7 +167,7 @@ def _missing_pod_doubts(change: ChangeResult) -> Iterator[Doubt]:
         in_input = len(pods_of(cluster, workload))
         if simulated >= in_status:
             continue
-        if simulated < in_input:
+        if simulated < in_input:  # the pods are there, but nothing links them to the workload
             missing = "the ReplicaSets of"
         elif simulated and cluster.complete:
             continue  # the input has all pods, so the status is out of date
@@ -184,6 +185,7 @@ def _effect_doubts(change: ChangeResult) -> Iterator[Doubt]:
     if not world.not_checked:  # otherwise the undecided pods are a doubt already
         for effect in change.effects:
             why = effect.not_checked if effect.ends_with_fewer_pods else ""
+            # The change alters this workload on purpose, and no rollout reports its doubts.
             if effect.is_subject and effect.owner not in change.summaries:
                 why = why or why_undecided(world, effect.owner)
             if why and effect.owner not in world.starts.doubts:
@@ -195,6 +197,7 @@ def _effect_doubts(change: ChangeResult) -> Iterator[Doubt]:
     are_budgets_forbidden = PodDisruptionBudget.kind_name in world.snapshot.unread
     # A workload that loses all its Ready pods has an outage, whatever its budget says.
     partial_dips = (effect for effect in change.effects if effect.dips and not effect.goes_down)
+    # A bystander loses pods to a change that is not about it.
     if any(effect.is_bystander or are_budgets_forbidden for effect in partial_dips):
         # After a failure of nodes, budgets decide whether a lasting loss counts as surviving.
         is_about_outcome = is_node_failure and bool(harmed_effects(change.effects))

@@ -28,7 +28,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     before = change.before
     after = change.world.snapshot
     for target in change.targets:
-        if target.item is target.before:
+        if target.item is target.before:  # the workload does not change
             continue
         new = target.rollable
         if new is None or not new.desired_pods:

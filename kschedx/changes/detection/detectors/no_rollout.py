@@ -79,6 +79,7 @@ def _check_written_workloads(change: ChangeResult) -> Iterator[Issue]:
             continue
         if not has_rollout_to_come and not all(live.node for live in target.pods_in(start.world)):
             continue
+        # This is None for a workload without a rollout to come, which is tested too.
         is_proved_to_complete = change.rollouts_to_come.get(target.shown_name)
         if not is_proved_to_complete:
             yield from _check_next_rollout(change, target, item, start)
@@ -121,6 +122,8 @@ def _check_next_rollout(
         next_rollout = RolloutResult.assess_alone(
             Rollout(change.plane, start.snapshot, versions), change.detect
         )
+        # A `finding` is a certain or a possible deadlock. One that `needs_recovery` comes only from
+        # pods that are not Ready today.
         gets_stuck = next_rollout.outcome.finding and not next_rollout.needs_recovery
         obstacle = _summarize_rollout(next_rollout) if gets_stuck else None
     else:  # a test of one extra pod gives the same answer faster
@@ -168,6 +171,7 @@ def _needs_simulation(change: ChangeResult, target: Target, item: Rollable) -> b
     spec = target.template.spec
     has_claims = spec.resource_claims or any(map(_has_claim, spec.volumes))
     # The rollout of a custom kind may need more than one extra pod, as blue-green does.
+    # `max_explained_losses` is 0 while a fix is tested, which makes do with the quick test.
     is_custom = BY_TYPE[type(item)].custom and change.options.max_explained_losses
     return bool(
         target.shown_name in change.rollouts_to_come
@@ -248,6 +252,7 @@ def _check_against_quotas(change: ChangeResult, target: Target) -> Iterator[Risk
         refusal=refusal,
     )
     is_apply = change.placement is not None
+    # The facts serve the search for fixes. `max_explained_losses` is 0 while a fix is tested.
     if is_apply and change.options.max_explained_losses:
         origin = replace(
             origin, facts=AssessedRollout(RolloutResult.assess_alone(rollout, change.detect))

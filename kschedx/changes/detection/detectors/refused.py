@@ -82,6 +82,7 @@ def _refused_commands(change: ChangeResult) -> Iterator[Risk]:
             refused_fields = tuple((write.name, write.refusals[0].field) for write in writes)
             yield replace(risk, refused=refused_fields)
         # A read-only command can end a script too, such as `kubectl diff` under `set -e`.
+        # One that `never_ends` is left to the detector `stuck`.
         if (clause := command.interruption_clause) and not end.request.never_ends:
             why = end.request.interruption
             is_certain = not end.request.is_interruption_uncertain
@@ -125,6 +126,7 @@ def _verb_for(write: Write) -> str:
         return "deletes"
     if write.starts_rollout and isinstance(new, Rollable) and new.replaces_pods and not new.paused:
         return "rolls out"
+    # `old` is the typed object before the write, and `before` its document.
     return "creates" if write.old is None and write.before is None else "changes"
 
 

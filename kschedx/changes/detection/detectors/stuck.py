@@ -97,10 +97,12 @@ def _stuck_drain(change: ChangeResult) -> Iterator[Risk]:
 def _stuck_rollouts(change: ChangeResult) -> Iterator[Risk]:
     """Yield a risk for each rollout that deadlocks, or may deadlock."""
     for rollout in change.rollouts:
+        # A `finding` is a certain or a possible deadlock.
         if not rollout.outcome.finding:
             continue
         owner = rollout.worst.owner
         is_certain = rollout.outcome is RolloutOutcome.DEADLOCK
+        # `stuck.new_pod` is set if the deadlock needs a pod that arrives during the rollout.
         when = " if another pod arrives" if rollout.stuck.new_pod else rollout.run.deadlock_point
         clause = f"{rollout.subject} {certainty_verb(is_certain=is_certain)} deadlock{when}"
         summary = change.summaries[owner]

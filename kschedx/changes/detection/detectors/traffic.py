@@ -43,6 +43,7 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
     after = change.world.snapshot
     endpoints = Endpoints(change)
     changed = [target for target in change.targets if target.change == CHANGED]
+    # `assumed_nodes` stands for `check --no-cluster`, where the manifests have all known Services.
     if not (before.read(Service) or before.assumed_nodes):
         for target in changed:
             if _may_leave_service(target, endpoints):
@@ -286,6 +287,7 @@ class _KeptService(Record, dict=True):
         is_relabelled = any(
             other.key == pod.key for other in _relabelled_pods(self.endpoints.change)
         )
+        # That does not hold if the pod itself is relabelled, or the selector also has a hash.
         is_one_value_enough = not (other_keys or is_relabelled or revision_key in selector)
         if self._has_same_selector and is_one_value_enough and key in pod.labels:
             path = ("spec", "selector", key)

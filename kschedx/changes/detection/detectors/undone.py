@@ -54,6 +54,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
         scaling = target.scaling
         if scaling.drops:
             yield from _dropped_replicas(target, scaling)
+        # The workload exists already, and its autoscaler still works after the apply.
         elif target.before and not scaling.why_off:
             yield from _undone_scaling(
                 target.shown_name, scaling.now, scaling.applied, scaling.limits
@@ -129,12 +130,15 @@ def _undone_write(write: Write, snapshot: Snapshot, *, is_by_hand: bool) -> Iter
     workload = ObjectName.of(old) if isinstance(old, Workload) else None
 
     manager = managed_by(old, snapshot) if is_by_hand else None
+    # `reverts` says that the deploy tool may take a patch back by itself, as Flux does.
     if manager and manager.reverts:
         # Some tools, such as Argo CD, restore only the fields that their manifest sets.
         undoes: bool | None = True  # None means that the tool may undo it
         if manager.keeps_other_fields:
             undoes = _changes_applied_field(write, old, snapshot)
         if undoes is not False:
+            # `on_patch` is a text. It is a rule's `unknown` if the tool may or may not undo
+            # patches.
             is_policy_unknown = any(
                 manager.on_patch == rule.unknown for rule in DRIFT_RULES.values()
             )

@@ -38,6 +38,7 @@ def find_already_failing(analysis: NewPodAnalysis) -> Iterator[RiskOrigin]:
     }
     if applied.before.assumed_nodes:
         return  # without a real cluster, the existing pods are made up
+    # Why each workload fails; empty for one that does not.
     reasons: dict[ObjectName, str] = {}
     for target in applied.targets:
         name = target.shown_name
@@ -130,6 +131,7 @@ def _why_not_ready(applied: SimulatedApply, keys: Iterable[str], wanted: int = 0
     world = applied.world
     pods = [live for live in map(world.store.pods.get, keys) if live and not live.terminal]
     unready = [live for live in pods if live.terminating or not live.ready]
+    # With enough Ready pods, or without a number in `wanted`, fewer unready pods count.
     if len(pods) - len(unready) >= wanted:
         # Nothing waits for a pod that is replaced, or for a DaemonSet's pod on a dead node.
         unready = [

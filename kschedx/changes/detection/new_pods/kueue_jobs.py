@@ -3,6 +3,9 @@
 For example, a Job that asks for more GPUs than its ClusterQueue has would stay suspended forever.
 This module builds the Workload object that Kueue would create for each job, and diagnoses it like a
 real one. A job that only has to wait for its turn is not reported.
+
+A diagnosis is `lasting` if the job waits until somebody changes it or its queue. The evidence has a
+`fit` if the job's pods were tried on the nodes.
 """
 
 from collections.abc import Collection, Iterator, Sequence
@@ -158,6 +161,7 @@ class KueueJobs(Record, dict=True):
                 continue
             evidence = job.evidence
             headline = f"the admission of {job.name} is not checked"
+            # A `decisive` gap makes the verdict on quota uncertain. Any other only deserves a note.
             gaps = [part for part in evidence.verdict.not_checked if part.decisive]
             # Other Workloads that were not read affect only when this job gets its turn.
             if gaps and all(

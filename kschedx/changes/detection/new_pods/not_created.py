@@ -130,6 +130,7 @@ def _existing_hooks(plan: ApplyPlan) -> Iterator[RiskOrigin]:
         changes_immutable_field = write and any(
             refusal.needs_recreation for refusal in write.refusals
         )
+        # The hook gets by only if the tool applies it over an unchanged Job that has succeeded.
         if changes_immutable_field or not (tool_applies_hooks and earlier_job.run_counts.succeeded):
             name = ObjectName.of(earlier_job)
             why = "it still exists from an earlier run, and its delete policy keeps it"

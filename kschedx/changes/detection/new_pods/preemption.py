@@ -94,6 +94,7 @@ def preempting_rollouts(analysis: NewPodAnalysis) -> Iterator[Risk]:
     for rollout in to_blame:
         name = rollout.target.shown_name
         result = rollout.result
+        # A `finding` is a certain or a possible deadlock.
         if result.outcome.finding:
             continue  # it is reported as stuck, together with its victims
         end_state = result.worst.end_state
@@ -124,6 +125,7 @@ def _headline(subject: str, outcome: Outcome, effects: Sequence[Effect], naming:
     `outcome` is from one order of events, while `effects` cover all simulated orders.
     """
     harmed = (effect for effect in harmed_effects(effects) if effect.workload.kind != BARE_POD)
+    # `after.max` is the most Ready pods that the workload ends with in any order.
     down_in_every_order = [str(effect.workload) for effect in harmed if not effect.after.max]
     if down_in_every_order:
         return f"{subject} would leave {join_few_names(down_in_every_order)} with no Ready pod"

@@ -91,7 +91,7 @@ class WrittenRollout(Record):
             yield from self._other_issues()
 
     def _deadlock_risks(self) -> Iterator[Risk]:
-        """Return all risks of a rollout that gets stuck, with the deadlock as their origin."""
+        """Return all risks of a stuck rollout. Their origin is the deadlock or a failed start."""
         target = self.target
         result = self.result
         rows = [*result.rows, *_detail_rows(result.worst)]
@@ -156,6 +156,7 @@ def simulate_unproved_rollouts(applied: SimulatedApply, *, undo: bool) -> Iterat
     uncertain = [target for target in changed if target.shown_name not in applied.proved_rollouts]
     if uncertain and len(changed) <= MAX_ROLLOUTS_TOGETHER:
         uncertain = changed  # the proof ignores the resources that the other rollouts take
+    # If there are too many, `together` is empty, and each rollout is simulated without the others.
     together = tuple(workloads_of(uncertain)) if len(uncertain) <= MAX_ROLLOUTS_TOGETHER else ()
     # A rollout that is proved to complete may still have too few Ready pods for a time.
     proved = (target for target in changed if target not in uncertain)
@@ -261,6 +262,7 @@ def _unstuck_in_manifest_order(
         return None  # a `Rollout` can apply only workloads, and would miss that pod
     result = RolloutResult.assess_alone(_in_manifest_order(applied, rollout), find_issues)
     fits = result.outcome is RolloutOutcome.COMPLETES or result.waits_outside
+    # `displaced` are the pods of other workloads that ran before, and are Pending in the end.
     return result if fits and not result.worst.displaced else None
 
 

@@ -51,7 +51,7 @@ _REPLICA_CONFLICT: Final = _Conflict(
 def shared_volume_obstacles(applied: SimulatedApply) -> Iterator[Obstacle]:
     """Yield the workloads whose pods start only if they get the same node as another pod."""
     claims = applied.plan.manifests.objects.all(PersistentVolumeClaim)
-    if not applied.before.assumed_nodes:
+    if not applied.before.assumed_nodes:  # a real cluster was read
         return
     for target in applied.targets:
         item = target.rollable

@@ -102,6 +102,7 @@ def doubts_about_writes(plan: ApplyPlan) -> Iterator[Doubt]:
         may_change_pods = account.role is KindRole.MAY_CHANGE_PODS
         if write.problems:
             continue  # it is reported as refused, or as possibly refused
+        # An object of such a kind is a doubt, unless it is covered elsewhere or cannot affect pods.
         if may_change_pods and (_is_handled(write) or _is_binding_without_pods(write, plan)):
             continue
         doubts += account.doubts()
@@ -226,6 +227,7 @@ def _undecided_volcano_jobs(jobs: Sequence[VolcanoJobOutcome]) -> Iterator[RiskO
     for job in jobs:
         if job.group is None:
             yield not_checked_origin(job.name, job.unknown_reason, "placing")
+        # A job whose state is a `finding` would not start anyway, and is reported for that.
         elif job.group.may_refuse and not job.group.state.finding:
             plugins = join_names(job.group.may_refuse)
             message = f"{plugins} may keep it waiting and cannot be replayed"

@@ -34,6 +34,7 @@ def unplaced_pods(analysis: NewPodAnalysis) -> Iterator[Obstacle]:
     """Yield the workloads whose new pods get no node, cannot use a volume, or are not admitted."""
     new_pods = analysis.new_pods
     kueue = analysis.kueue
+    # Leave out the CronJobs whose next run had no room before the change either.
     rejected = [
         pending
         for pending in new_pods.pending
@@ -133,6 +134,7 @@ def _pods_without_volume(applied: SimulatedApply) -> Iterator[RiskOrigin]:
 def _waiting_volcano_jobs(jobs: Sequence[VolcanoJobOutcome]) -> Iterator[RiskOrigin]:
     """Report the jobs whose PodGroup Volcano would not start."""
     for job in jobs:
+        # A job that could not be replayed has no group. A `finding` is a state in which it waits.
         if (group := job.group) is not None and group.state.finding:
             member_rows = (
                 Row(Label.NODES, f"{pods}: {why}") for pods, why in group.members_by_reason()

@@ -72,6 +72,7 @@ class DrainAnalysis(Record, dict=True):
     @cached_property
     def outcome(self) -> DrainOutcome:
         """The outcome over all runs."""
+        # The worst run fails and another succeeds. A run that has not `settled` proves nothing.
         if self.compared_runs.best is not None:
             return DrainOutcome.AT_RISK if self.worst.world.settled else DrainOutcome.NOT_CHECKED
         if self.run.outcome is not DrainOutcome.COMPLETES:

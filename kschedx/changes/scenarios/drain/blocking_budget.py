@@ -40,6 +40,7 @@ def budget_summary(simulated: SimulatedMaintenance, blocked: UnevictedPod) -> Dr
         rule = format_budget_limit(budget.spec)
         pods = format_count(budget.status.expected_pods, "pod")
         summary = replace(summary, cause=cause).with_rows(Row(Label.FOUND, f"{rule}, for {pods}"))
+    # A summary with `pending` also explains why that pod stays Pending.
     if summary.pending is not None:
         return summary  # the verdict is long already, and so does not name the workload
     return replace(summary, stuck_workload=str(workload or f"pod {blocked.pod.key}"))
@@ -75,6 +76,7 @@ def _explain_operator_hold(
     summary = DrainSummary(f"PodDisruptionBudget {key} {hold.cause}", (why,))
     if awaited is None:
         return summary
+    # The awaited pod either runs without being Ready, or is Pending.
     if awaited.node:
         return summary.with_rows(_not_ready_row(simulated, [awaited]))
     return replace(summary, pending=awaited).with_rows(*pending_rows(simulated, awaited))

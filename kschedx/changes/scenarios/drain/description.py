@@ -3,6 +3,10 @@
 The report is a `DrainRun`, which is also published as JSON. It has the outcome, the pods that stay
 on their nodes and why, what becomes of each workload, the budgets that delayed evictions, and a
 timeline. Most of it is read from `world.events`, the log of what happened to pods.
+
+The world has `settled` if the simulation has reached a final state, and its `not_checked` has the
+pods whose fate is unknown. `stopped_at` is the node whose failed drain has ended the run; it is
+empty if the run got through.
 """
 
 from collections import Counter, deque

@@ -328,6 +328,7 @@ class SimulatedMaintenance(Record, dict=True):
     def stopped_at(self) -> str:
         """The name of the node whose failed drain ended the maintenance; empty if none did."""
         replacement = self.maintenance.replacement
+        # Such an upgrade removes a node that it cannot drain, and goes on.
         if replacement is not None and replacement.by_force:
             return ""
         return next((result.node for result in self.drained if not result.drained), "")
@@ -474,6 +475,7 @@ class _Drainer:
                 self._bring_back(name, replacement)
             self._advance_clock(1)
             self._plan.on_progress("nodes", start + len(batch), len(self._plan.nodes))
+        # With NEW_NAME, the new nodes replace the old ones. Otherwise they were only for the surge.
         if replacement.comes_back is not NodeReturn.NEW_NAME and self._new_node_count:
             self._remove_surge_nodes()
 

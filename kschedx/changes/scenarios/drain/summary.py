@@ -61,6 +61,7 @@ class DrainSummarizer(Record, dict=True):
         run = self.run
         if self.outcome is DrainOutcome.NOT_CHECKED:
             summary = self.explain_not_checked()
+        # A `finding` is an outcome in which the drain gets stuck, or may get stuck.
         elif self.blockers and self.outcome.finding:
             summary = self._explain_stuck_drain(self.blockers)
         elif self.outcome is DrainOutcome.BY_FORCE:
@@ -141,6 +142,7 @@ class DrainSummarizer(Record, dict=True):
             yield f"It evicts {pods}."
         elif evicted_count:
             yield f"It evicts {pods}, and no workload ends with fewer Ready pods."
+        # `abandoned` pods are terminating ones that kubectl does not wait for.
         elif not any(node.abandoned for node in self.simulated.drained):
             yield "There is no pod to evict."
 
@@ -162,6 +164,7 @@ class DrainSummarizer(Record, dict=True):
         else:
             summary = blocked_summary(stuck, certain=self.outcome is DrainOutcome.STUCK)
         outlook = [self._describe_ending()]
+        # `unblocked` is a run without the blocking budgets, if that succeeds.
         if blockers.unblocked is not None:
             outlook.append(f"Nothing else blocks the {len(stuck.maintenance.nodes)} nodes.")
         elif self._all_evicted_pods_find_nodes:

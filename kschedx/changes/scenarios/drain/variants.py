@@ -105,6 +105,7 @@ def _compare_with_best_case(
     worst: SimulatedMaintenance, best: SimulatedMaintenance
 ) -> DecidingRuns:
     """Choose the runs to report, given a run and the same run without pessimistic assumptions."""
+    # There was no assumption to drop, or even the best case runs into the timeout.
     if best is worst or any(node.out_of_time for node in best.drained):
         return DecidingRuns(worst)
     if best.succeeds:

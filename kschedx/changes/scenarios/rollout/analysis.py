@@ -96,6 +96,7 @@ class RolloutAnalysis(Record, dict=True):
 
         arrivals = None
         new_pod = None
+        # Search only if the rollout is known to complete: `not_checked` has the undecided pods.
         if with_new_pods and worst.succeeds and not worst.world.not_checked:
             candidates = extra_pods(rollout.control_plane, rollout.snapshot)
             arrivals, new_pod, worst = search_blocking_pod(worst, candidates)
@@ -130,6 +131,7 @@ class RolloutAnalysis(Record, dict=True):
                 not_checked=(*run.not_checked, *plugins),
                 not_modelled=tuple(plugins),
             )
+        # A `finding` is a certain or a possible deadlock. Here it comes from a refused template.
         if run.outcome.finding and has_invalid_template(self.stuck.item):
             return replace(run, is_refused=True, timeline=())
         return run
@@ -283,5 +285,6 @@ def _add_doubts(worst: SimulatedRollout, best: SimulatedRollout) -> None:
 def has_invalid_template(item: Rollable) -> bool:
     """Return whether the API server refuses the change itself, so that nothing rolls out."""
     # The API server validates a pod template only in a built-in kind, not in a custom resource.
+    # Only an operator's workload has `members`.
     is_built_in = not (is_custom_workload(item.kind) or item.members)
     return is_built_in and any(invalid_resources(Pod(spec=item.template.spec)))

@@ -3,6 +3,9 @@
 A snapshot of the cluster does not show, for example, whether a pod that is not Ready now will
 recover, or in which order a DaemonSet takes its nodes. The functions here yield clauses that follow
 the words "assumes that", such as "prod/db-1 stays not Ready".
+
+An outcome is a `finding` if the rollout gets stuck or may do so. `may_not_finish` also covers a
+rollout that could not be checked.
 """
 
 from collections.abc import Iterator
@@ -106,6 +109,7 @@ def _stops_in_any_order(simulated: SimulatedRollout) -> bool:
     stuck_pod = simulated.stuck_pod
     if stuck_pod is None:
         return any(simulated.refusals)  # the API server would refuse the pod for any node
+    # The pod has a node. The order is irrelevant only if it is a new pod that cannot start.
     if stuck_pod.node:
         return stuck_pod.uid in world.cannot_start and stuck_pod in simulated.new_pods
     old_pods = [live for live in simulated.old_pods if live.node]

@@ -115,6 +115,8 @@ class CapacityProof:
         except CycleError:
             self._allows_proofs = False
             return
+        # A `rejection` rules out all nodes at once. A rule that is `not_checked` spoils every
+        # proof.
         if rules.rejection is None:
             self._allows_proofs = self._allows_proofs and not rules.not_checked
             depends_on_other_nodes = self._scheduler.reads_beyond_node(pod, self._cluster)

@@ -307,6 +307,7 @@ class DeadlockCause(Record, dict=True):
                 # It is no surprise that a rollout ends at the first pod that does not start, so
                 # with a limit of 1, only --details shows the row.
                 yield Row(Label.STRATEGY, text, is_detail=limit == 1)
+        # A step with a name is that of a canary, as in an Argo Rollout.
         elif step is not None and step.name and needs_room:
             old_pods = format_count(old_count, "old pod")
             new_pods_are = inflect(step.new_pods, "the new one is", f"{step.new_pods} new ones are")
@@ -329,6 +330,8 @@ class DeadlockCause(Record, dict=True):
         if stuck_pod in rollout.new_pods and lacks_node_or_volume:
             return True
         return any(
+            # `need` is 0 if the quota refuses the pod for a missing request, and not for lack of
+            # room.
             isinstance(refusal, QuotaRefusal) and refusal.need and refusal.resource != REPLICA_SETS
             for refusal in self.run.refusals
         )
@@ -338,6 +341,7 @@ class DeadlockCause(Record, dict=True):
     @property
     def _events_since_change(self) -> Iterator[SimulationEvent]:
         """The events of the simulation from the moment when the change is applied."""
+        # Each of the world's `changes` has the number of events that came before it.
         _, events_before_change = self.rollout.world.changes[0]
         return iter(self.rollout.events[events_before_change:])
 

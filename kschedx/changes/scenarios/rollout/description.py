@@ -78,6 +78,7 @@ def _classify_outcome(rollout: SimulatedRollout, end_state: Outcome) -> RolloutO
         return RolloutOutcome.NOT_CHECKED
     if end_state.stop is None:
         return RolloutOutcome.COMPLETES
+    # `held_by` says why the rollout stops on purpose, such as at a partition; else it is empty.
     return RolloutOutcome.HELD if rollout.held_by else RolloutOutcome.DEADLOCK
 
 
@@ -162,6 +163,7 @@ class _Description:
         rollout = self.rollout
         end_state = workload_outcome(self.rollout, self.world.initial)
         outcome = _classify_outcome(rollout, end_state)
+        # A rollout that is not checked `may_not_finish` too, even if it completes in this run.
         is_stuck = outcome.may_not_finish and not rollout.complete
         completes = outcome is RolloutOutcome.COMPLETES
         # The duration of a complete rollout ends with the last event of the workload's own pods.

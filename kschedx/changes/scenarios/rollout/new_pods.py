@@ -177,7 +177,7 @@ class _HarmfulPodSearch:
                 blocks = self._blocks(pod, old, cluster)
                 if blocks:
                     blocking.append((workload, old.key))
-                elif blocks is not None:
+                elif blocks is not None:  # the pod fits there, but so does the replacement
                     less_harmful.append((workload, old.key))
         # The simulation keeps the state of the cluster for only so many stopped pods.
         return [*blocking, *less_harmful], len(self._world.freed) < MAX_FREED_SLOTS

@@ -112,6 +112,7 @@ class StuckRollout(Record, dict=True):
             return self._simulate_abort(seconds)
         rollout = self.worst.rollout
         pods_at_start = self.worst.world.initial.store.pods_of_workload(self.worst.owner)
+        # Only an operator's workload has `members`.
         if old.members and not all(live.node for live in pods_at_start):
             return None  # its operator may be in a rollout, and the spec before that is unknown
 
@@ -195,6 +196,7 @@ def _with_tested_blame(rollout: SimulatedRollout, run: RolloutRun) -> RolloutRun
     """
     competitor_keys = {key for wait in run.waits for key in wait.competitors}
     if not competitor_keys:
+        # `thieves` are the competitors. A stuck rollout that waits for none of them blames none.
         return replace(run, thieves=()) if run.outcome.finding else run
     store = rollout.world.store
     competing_workloads = {

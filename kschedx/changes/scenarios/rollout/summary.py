@@ -3,6 +3,10 @@
 The result is a `Summary`. Its symptom and cause say what gets stuck and why. Its rows are labelled
 lines with further facts, such as "Harm: ..." or "Strategy: ...". Its outlook describes the state in
 which the rollout ends, such as "The 3 old pods keep serving."
+
+An outcome is a `finding` if the rollout gets stuck or may do so. `may_not_finish` also covers a
+rollout that could not be checked. The world's `subjects` are the workloads that the change alters
+on purpose.
 """
 
 from collections import Counter
@@ -52,7 +56,7 @@ class RolloutSummarizer(Record, dict=True):
     def summary(self) -> Summary:
         """Return the explanation of the outcome, followed by rows on harm, strategy and doubts."""
         if self.run.is_refused:
-            cause = DeadlockCause(self.rollout, self.run, None).summary().cause
+            cause = DeadlockCause(self.rollout, self.run, new_pod=None).summary().cause
             return Summary(cause, outlook="No pod is replaced.", symptom="its template is invalid")
         if self.outcome is RolloutOutcome.NOT_CHECKED:
             summary = not_checked_summary(self.rollout, self.run)

@@ -8,6 +8,10 @@ An *obstacle* is a limit or a failure that stops a node group that would suit th
 Both autoscalers list one reason for each node group in an event, and most reasons do not name their
 group. So "1 max node group size reached" counts only if it cannot be about a group that the pod
 could not use anyway.
+
+A forecast's `adds_node` is True, False, or None if it cannot tell. Its `trouble` is a reason why
+the new node may never run the pod, and `retries` says that the autoscaler has failed and will try
+again.
 """
 
 from collections.abc import Iterator, Sequence
@@ -216,6 +220,7 @@ def _weigh_forecast_and_events(
             may_be_limit=event.obstacle is Obstacle.LIMIT,
         )
 
+    # After any obstacle but a limit, the autoscaler tries again.
     retries = event.obstacle not in (None, Obstacle.LIMIT)
     if forecast is None or forecast.autoscaler != author:
         # That one autoscaler declines does not matter if the other one may add a node.
@@ -225,7 +230,9 @@ def _weigh_forecast_and_events(
     if _forecast_says_more(forecast, event, latest):
         # The clock still counts for a starting node: Karpenter keeps nominating a NodeClaim that
         # never joins.
-        return replace(_doubt_if_late(forecast, cluster, 0), remarks=(f"{author} {event.message}",))
+        return replace(
+            _doubt_if_late(forecast, cluster, waited=0), remarks=(f"{author} {event.message}",)
+        )
     return ScaleUpReport(replace(forecast, node=None, trouble=None, retries=retries), event)
 
 

@@ -5,6 +5,10 @@ replica when the primary's node is cordoned, and the old primary can then be evi
 adds such reactions to the simulation, and afterwards explains why a budget has kept a pod. The
 table `BUDGET_RULES` says what each known operator does. A `key` is the "namespace/name" of a
 budget.
+
+An operator "writes" a budget if it creates it and reverts changes, and "governs" it if it changes
+what the budget allows during a drain. Its rules have a `switchover` for a database with a primary,
+and `domains` for a storage cluster with failure domains.
 """
 
 from collections.abc import Collection, Iterator

@@ -132,6 +132,7 @@ class SwitchoverReaction(Reaction):
         return selects_primary(budget, self._rule)
 
     def sync(self) -> bool:
+        # No pod was labelled as the primary, so there is nothing to switch over.
         if not self._primary_labels:
             return False
         primary = self.world.store.pods.get(self._primary_key)
