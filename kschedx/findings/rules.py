@@ -273,11 +273,12 @@ def finding_of(issue: Issue, *others: Issue) -> Finding:
     origin = issue.origin
     topic = issue.topic
     assert origin is not None
+    # A doubt with a specific topic is reported under that topic's rule, like a risk.
     is_plain_doubt = isinstance(issue, Doubt) and topic is RiskTopic.OTHER
     rule = RULE_BY_CODE[NOT_CHECKED] if is_plain_doubt else RULE_OF_TOPIC[topic]
 
-    at_most = None
-    if origin.is_minor:
+    at_most = None  # a severity that replaces the rule's default; None keeps the default
+    if origin.is_minor:  # a mild case, such as a preemption whose victims all come back
         at_most = Severity.NOTE
     elif topic is RiskTopic.UNFILLED_VALUE:
         at_most = Severity.WARNING  # a pipeline may still fill in the value
@@ -305,10 +306,11 @@ def is_error(finding: Finding) -> bool:
 
 def outcome_of(finding: Finding) -> CheckOutcome:
     """Return what the finding says about this change, as opposed to later rollouts and drains."""
-    if finding.leaves_unchecked:
+    if finding.leaves_unchecked:  # it is unknown whether the object gets its pods
         return CheckOutcome.NOT_CHECKED
     if finding.about == NEXT_ROLLOUT or finding.topic is RiskTopic.DROPPED_FIELD:
         return CheckOutcome.PASSES  # this apply succeeds, although the finding may be an error
+    # Success depends on the order of events, on a recovery, or on a pipeline filling in a value.
     if finding.topic.is_conditional or finding.topic is RiskTopic.UNFILLED_VALUE:
         return CheckOutcome.AT_RISK
     return CheckOutcome.FAILS if is_error(finding) else CheckOutcome.PASSES

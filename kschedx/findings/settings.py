@@ -54,6 +54,7 @@ class CheckSettings(Record):
         for finding in findings:
             if finding.rule in self.disabled:
                 continue
+            # `at_most` is the lower severity of a mild case. The user's setting wins over it.
             default_severity = finding.at_most or RULE_BY_CODE[finding.rule].severity
             severity = self.severities.get(finding.rule, default_severity)
             enabled.append(replace(finding, severity=severity))

@@ -56,7 +56,7 @@ def _list_operations(items: list[Any], after: list[Any], path: str) -> Iterator[
     """Yield the operations that turn the list `items` into `after`. This modifies `items`."""
     if len(after) < len(items):
         yield from _remove_extra_items(items, after, path)
-    elif sorted(items, key=repr) == sorted(after, key=repr):
+    elif sorted(items, key=repr) == sorted(after, key=repr):  # only the order differs
         yield from _reorder_items(items, after, path)
     # Patch the remaining items in place, and append those that are still missing.
     for index, (old, new) in enumerate(zip(items, after, strict=False)):

@@ -189,7 +189,7 @@ def format_as_stored(value: int, suffix: str) -> str:
     uses_exponent = suffix[1:].lstrip("+-0").isdecimal()  # as in "1e3"
     for letter, exponent in _STORED_SUFFIXES.items():
         unit_size = 10 ** (exponent + 3)  # in thousandths
-        if value and value % unit_size == 0:
+        if value and value % unit_size == 0:  # zero is written without a suffix, below
             new_suffix = f"e{exponent}" if exponent and uses_exponent else letter
             return f"{value // unit_size}{new_suffix}"
     return "0"

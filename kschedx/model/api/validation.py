@@ -94,6 +94,7 @@ class InvalidField(Record):
     def has_workaround(self) -> bool:
         """Whether a change of the stored object may make the API server accept the manifest."""
         has_command = bool(self.remedy and self.remedy.command)
+        # A refused `rollingUpdate` section may be left over in the stored object.
         return self.needs_recreation or has_command or self.field.endswith(".rollingUpdate")
 
     @property

@@ -220,7 +220,7 @@ class VpaUpdates(NamedTuple):
             return False
         if not any(self.requests.values()):
             return True  # the annotation does not say which requests were set
-        if len(names) > len(self.requests):
+        if len(names) > len(self.requests):  # the pod has more containers than the VPA has seen
             # A later webhook may have put its sidecar first, so the indexes cannot be trusted.
             return any(resource in resources for resources in self.requests.values())
         return resource in self.requests.get(names.index(container), ())

@@ -149,6 +149,7 @@ FUNCTIONS: Final[tuple[tuple[str, Callable[..., object] | None], ...]] = (
     (f"ip({_CIDR};) {_IP} | masked({_CIDR};) {_CIDR} | string({_CIDR}) string", None),
     (f"prefixLength({_CIDR};) int", lambda network: network.prefixlen),
     (f"url(string) {_URL_TYPE}", _parse_url),
+    # isURL() is never false here: a text that is no simple URL raises NotEvaluatedError.
     ("isURL(string) bool", lambda text: bool(_parse_url(text))),
     (f"getScheme({_URL_TYPE};) string", lambda url: url.scheme),
     (f"getHost({_URL_TYPE};) string", lambda url: f"{url.host}:{url.port}".removesuffix(":")),

@@ -3,7 +3,9 @@
 It finds the type of each node of the syntax tree and the overloads that each call may use. It also
 reports type errors in Kubernetes' own words, such as "undefined field 'drivr'" for `device.drivr`.
 `Checker.check` is the entry point. The type `dyn` is known only at run time. A type variable stands
-for a type that has yet to be inferred, such as that of the items of `[]`.
+for a type that has yet to be inferred, such as that of the items of `[]`. `bindings.accept` tests
+whether types match, and if so, binds their type variables. ERROR is the type of a node whose error
+is already reported, so it causes no further error.
 
 Upstream: cel-go checker/checker.go, cel/validator.go (v0.26.0).
 Differences: none.
@@ -129,9 +131,8 @@ class Checker:
                     self.checked.qualified_names[node] = name
                     return scope[name]
                 field_type = self.check_selection(node, self.visit(node.operand, scope), node.field)
-                return (
-                    BOOL if node.is_presence_test else field_type
-                )  # a test is `has(operand.field)`
+                # A presence test is `has(operand.field)`.
+                return BOOL if node.is_presence_test else field_type
             case Call():
                 return self.check_call(node, scope)
             case ListOf():
@@ -159,7 +160,7 @@ class Checker:
             if name not in self.fields:
                 return self.report_error(node, f"undefined field '{name}'")
             field_type = self.fields[name]
-        elif operand.name.startswith("kubernetes."):
+        elif operand.name.startswith("kubernetes."):  # such as a quantity, which has only methods
             return self.report_error(node, f"undefined field '{name}'")
         else:
             if operand.is_variable:
@@ -350,7 +351,7 @@ class Checker:
             for part in formatted_nodes:
                 part_type = self.checked.types[part]
                 problem = strings.format_verb_error(verb, part_type.name)
-                if problem and part_type != DYN:
+                if problem and part_type != DYN:  # a dyn value is checked at run time
                     self.report_error(part, problem)
                     return
         if len(verbs) > len(items):

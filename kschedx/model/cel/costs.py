@@ -108,7 +108,8 @@ def call_cost(function: str, overloads: tuple[Overload, ...], values: list[objec
     the signatures that the type checker found possible for this call. A method's receiver is the
     first value. join() costs 0 here, because its cost depends on its result: see `join_cost`.
     """
-    if function[0] == "_" and type(values[0]) is int and type(values[-1]) is int:
+    is_operator = function[0] == "_"
+    if is_operator and type(values[0]) is int and type(values[-1]) is int:
         return 1  # A fast path: long loops consist mostly of operators on integers.
     sizes = [_size(value) for value in values]
     if function == "join":
@@ -159,14 +160,14 @@ def _overload_cost(function: str, overloads: tuple[Overload, ...], sizes: list[i
         case "startsWith" | "endsWith" | "format" | "strings.quote":
             return _scan_cost(sizes[0])
         case "string" | "bytes" if first_type in _TEXT_TYPES and first_type != overloads[0].result:
-            return _scan_cost(sizes[0])
+            return _scan_cost(sizes[0])  # a conversion from string to bytes, or back
         case "@in" if overloads[0].args[1].name == "list":
             return sizes[1]
         case "_<_" | "_<=_" | "_>_" | "_>=_" if first_type in _TEXT_TYPES:
             return _scan_cost(min(sizes))
         case "_+_" if first_type in _TEXT_TYPES:
             return _scan_cost(sum(sizes))
-        case "matches" if overloads[0].is_method:
+        case "matches" if overloads[0].is_method:  # the form matches(text, pattern) costs only 1
             return _scan_cost(1 + sizes[0]) * math.ceil(sizes[1] * _REGEX_COST_FACTOR)
         case "contains":
             return _scan_cost(sizes[0]) * _scan_cost(sizes[1])

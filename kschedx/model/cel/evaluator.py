@@ -5,6 +5,11 @@ for each node of the tree in advance (cel-go calls this planning), and `evaluate
 of the root with the variables of one device. The closures also count the cost of the evaluation,
 because Kubernetes aborts an expression that costs too much.
 
+Python's None is CEL's null, so a value that may be absent is held in a tuple: `(value,)` or `()`.
+That includes the `content` of an `Optional`. The checker's `qualified_names` are the nodes that
+look like a selection but are one dotted name, such as `google.protobuf.Duration`. Its `overloads`
+are the signatures that a call may use, so a single one means that the argument types are known.
+
 Upstream: cel-go interpreter/planner.go, interpretable.go, attributes.go, decorators.go (v0.26.0).
 Differences: none.
 """
@@ -174,6 +179,7 @@ class Planner:
         """
         if isinstance(node, Literal):
             return (node.value,)
+        # A type name such as `int`, unless a loop variable of that name hides it.
         if self.variable_name(node) in VARIABLES and self.checked.types[node].name == "type":
             return (TypeValue(str(self.variable_name(node))),)
         if isinstance(node, ListOf | MapOf):
@@ -253,7 +259,7 @@ class Planner:
                 start = start.args[0]
             else:
                 break
-        if not steps:
+        if not steps:  # the node is no path, but for example a call
             return self.plan(node)
         return self.path(self.plan_read(start), steps[::-1])
 

@@ -95,6 +95,7 @@ class _Explainer:
         for operand, value, _ in results:
             if value is decisive_value:
                 return self.find_deciding_node(operand)
+        # Otherwise the first operand that fails is to blame. If none fails, all decide together.
         for operand, value, error in results:
             if error or not isinstance(value, bool):
                 return self.find_deciding_node(operand)
@@ -118,14 +119,13 @@ class _Explainer:
 
     def format_value(self, node: Expr) -> str | None:
         """Return the value of a path as text, or None if the device does not have the value."""
-        if (
-            isinstance(node, Select) and node.is_presence_test
-        ):  # For `has(a.b)`, show the value of `a`.
+        # For `has(a.b)`, show the value of `a`.
+        if isinstance(node, Select) and node.is_presence_test:
             node = node.operand
         value, error = self.try_evaluate(node)
         if isinstance(value, Optional) and value.content:
             value = value.content[0]
-        if error or isinstance(value, Optional):
+        if error or isinstance(value, Optional):  # an optional that was not unwrapped is empty
             return None
         if isinstance(value, Quantity | Semver):
             return value.text

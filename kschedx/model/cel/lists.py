@@ -134,7 +134,7 @@ def sort(items: list[object], keys: list[object] | None = None) -> list[object]:
     try:
         compare(first_key, first_key)
     except EvaluationError as error:
-        if str(error) == NO_OVERLOAD:
+        if str(error) == NO_OVERLOAD:  # the other error is for NaN, whose type has an order
             raise EvaluationError("list elements must be comparable") from None
     as_sort_key = cmp_to_key(compare)
     sorted_indexes = sorted(range(len(items)), key=lambda index: as_sort_key(sort_keys[index]))

@@ -39,7 +39,7 @@ def expand_macro(call: Call) -> Expr:
     """
     target = call.target
     args = call.args
-    if target is None:
+    if target is None:  # has() is the only macro that is not written as a method
         is_has_macro = call.function == "has" and len(args) == 1
         return _expand_has(call) if is_has_macro else call
     if call.function == "bind" and isinstance(target, Name) and target.name == "cel":
@@ -58,7 +58,7 @@ def _variable_name(node: Expr, problem: str) -> str:
     """
     if not isinstance(node, Name):
         raise SourceError(node.place.error_offset, problem)
-    if node.name == "__result__":
+    if node.name == "__result__":  # cel-go reserves this name for the accumulator
         raise SourceError(
             node.place.error_offset, "iteration variable overwrites accumulator variable"
         )
@@ -80,7 +80,12 @@ def _expand_bind(place: SourcePosition, name: str, value: Expr, result: Expr) ->
     """
     empty_list = ListOf(place, ())
     condition = Literal(place, value=False)
-    return Fold(place, empty_list, "#unused", "", name, value, condition, Name(place, name), result)
+    no_second_variable = ""
+    step = Name(place, name)  # never runs, as the list is empty
+    # `explain.py` recognizes this loop by its variable "#unused".
+    return Fold(
+        place, empty_list, "#unused", no_second_variable, name, value, condition, step, result
+    )
 
 
 class _LoopBuilder:

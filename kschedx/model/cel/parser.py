@@ -257,6 +257,7 @@ class _Parser:
                 raise self.unexpected_token("IDENTIFIER")
             self.index += 1
             field = name.text.strip("`")
+            # Only a plain name can be a method: one in backticks, or after `.?`, is a field.
             bracket = self.take("(") if name.kind == "name" and not is_optional else None
             if bracket:
                 args = self.parse_arguments()

@@ -104,7 +104,7 @@ def substring(text: str, start: int, end: int | None = None) -> str:
 
 
 def index_of(text: str, part: str, start: int = 0) -> int:
-    if not part:
+    if not part:  # the empty string is found at once, even if `start` is out of range
         return start
     if start < 0:
         raise EvaluationError(f"index out of range: {start}")
@@ -230,6 +230,7 @@ def _format_clause(value: object, verb: str, precision: str | None) -> str:
     if verb == "s":
         return _format_as_string(value)
     # The precision is cut short because int() refuses thousands of digits.
+    # Neither %e nor a huge number of decimals is implemented.
     if verb == "e" or (precision and int(precision[:9]) > _MAX_DECIMALS):
         raise NotEvaluatedError(f"kschedx does not evaluate %{verb} of format()")
     if isinstance(value, str | bytes):  # The verb is "x" or "X".

@@ -139,6 +139,7 @@ class Bindings:
         """Return whether one type matches another, and bind type variables so that it does."""
         if wanted.is_variable:
             succeeded, was_bound = self._try_to_bind(given, wanted)
+            # If an unbound variable cannot be bound, `given` may still be a variable that can.
             if succeeded or was_bound:
                 return succeeded
         if given.is_variable:

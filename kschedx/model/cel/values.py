@@ -156,6 +156,7 @@ class Quantity(Record):
             # The only other valid suffix is an exponent, as in "5e3".
             if letters not in ("e", "E") or not exponent.strip("+-"):
                 raise EvaluationError("unable to parse quantity's suffix")
+            # int() may refuse a very long exponent, so that one is not converted.
             power = int(exponent) if len(exponent) < _INT64_DIGITS else 0
         try:
             amount = to_nano(f"{sign}{integer}.{fraction}{suffix}")
@@ -191,7 +192,7 @@ class Quantity(Record):
     def plus(self, other: Quantity, sign: int = 1) -> Quantity:
         """Add `other` to this quantity, or subtract it if `sign` is -1."""
         total = self.nano + sign * other.nano
-        scale = None
+        scale = None  # the sum is a decimal if an operand is one, or if it overflows 64 bits
         if self.scale is not None and other.scale is not None:
             scale = min(self.scale, other.scale)
             if not self.nano or not other.nano:

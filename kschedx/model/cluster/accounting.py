@@ -5,6 +5,9 @@ containers, sidecars, overhead, `spec.resources` and in-place resizes count too,
 change between Kubernetes versions. `Accounting` holds the rules of one version, and
 `counted_requests` applies them. Sums are computed in thousandths of a unit, and rounded at the end.
 
+During an in-place resize, three amounts can differ: the one in the spec, the "allocated" one that
+the kubelet has reserved, and the "actuated" one that is applied to the running container.
+
 Upstream: component-helpers resource/helpers.go (v0.34.4 to v0.38.0-rc.0), PodRequests;
 pkg/scheduler/framework/types.go CalculateResource, pkg/scheduler/util/pod_resources.go.
 Differences: the feature gate DRANodeAllocatableResources is not modelled. A container that was
@@ -109,9 +112,8 @@ def is_extended_resource(resource: str) -> bool:
         "/" in resource
         and _NATIVE_DOMAIN not in resource
         and not resource.startswith(_QUOTA_PREFIX)
-        and not label_key_error(
-            _QUOTA_PREFIX + resource
-        )  # A ResourceQuota must be able to name it.
+        # A ResourceQuota must be able to name it.
+        and not label_key_error(_QUOTA_PREFIX + resource)
     )
 
 
@@ -301,6 +303,7 @@ class _RequestAdder(Record):
 def _status_may_differ(pod: Pod, accounting: Accounting) -> bool:
     """Return whether the pod's status may report resources that differ from its spec."""
     status = pod.status
+    # Amounts for the whole pod are not compared here, so they always count as possibly different.
     if status.resources is not None or (status.allocated_resources and pod.spec.resources):
         return True
     # Since 1.37, an infeasible resize discards the spec even if no container reports resources.
@@ -386,10 +389,10 @@ def _pod_level_requests(pod: Pod, accounting: Accounting, *, use_status: bool) -
     names: Iterable[str] = spec_requests
     if use_status and accounting.pod_level_resize_status and has_status:
         if resize_infeasible(pod):
-            effective = {}
+            effective = {}  # the spec will never be applied, so only the status counts
         _take_maximum(effective, _pod_status_requests(pod, accounting))
         if accounting.resize_by_pod_sums:
-            names = effective
+            names = effective  # since 1.37, a resource that only the status has counts too
     return {name: effective.get(name, 0) for name in names if supported_at_pod_level(name)}
 
 
@@ -456,7 +459,7 @@ def counted_requests(
     The result is shared, so do not modify it. Set `use_status` for a pod on a node. With
     `scoring_defaults`, missing requests get the defaults that scoring uses.
     """
-    if accounting.like_1_11:
+    if accounting.like_1_11:  # that version ignores the init containers of a pod on a node
         return _count_requests_1_11(pod, with_init_containers=not use_status)
     spec = pod.spec
     # The cache is only for pods whose total depends on nothing but their containers' requests.

@@ -50,7 +50,8 @@ class AffinityTerm:
 
     def may_match(self, namespace: str, labels: Mapping[str, str]) -> bool:
         """Like `matches`, but assume that the term's namespaceSelector, if it has one, matches."""
-        may_cover_namespace = namespace in self.namespaces or self.namespace_selector is not NOTHING
+        has_namespace_selector = self.namespace_selector is not NOTHING
+        may_cover_namespace = namespace in self.namespaces or has_namespace_selector
         return may_cover_namespace and self.selector.matches(labels)
 
 

@@ -85,6 +85,7 @@ def is_for_one_node(volume: PersistentVolume, snapshot: Snapshot) -> bool:
         spec.fc,
     )
     modes = spec.access_modes
+    # The shared modes are ReadWriteMany and ReadOnlyMany. Without any mode, no limit is assumed.
     return any(attachable_sources) and bool(modes) and SHARED_MODES.isdisjoint(modes)
 
 
@@ -135,7 +136,7 @@ class AttachedElsewhere(Record):
         if pods:
             users = join_names(pods) if self.pod_count == len(pods) else f"{self.pod_count} pods"
             text += f", where {users} {inflect(self.pod_count, 'uses', 'use')} it"
-        if self.driver:
+        if self.driver:  # set only if it is unknown whether the driver attaches volumes
             return f"{text}, and it is not known whether {self.driver} allows two nodes"
         return f"{text}, and only one node can use it at a time (Multi-Attach error)"
 

@@ -218,7 +218,7 @@ def _is_reserved_for(volume: PersistentVolume, claim: PersistentVolumeClaim) -> 
     return (
         ref is not None
         and (ref.namespace, ref.name) == (claim.namespace, claim.name)
-        and ref.uid in ("", claim.metadata.uid)
+        and ref.uid in ("", claim.metadata.uid)  # without a UID, the name alone decides
     )
 
 
@@ -256,7 +256,7 @@ class VolumeMatcher:
         for volume in volumes_of_class:
             if not self._meets_requirements(claim, volume):
                 continue
-            if volume.spec.claim_ref is not None:
+            if volume.spec.claim_ref is not None:  # for this claim, as others were skipped above
                 reserved.append(volume)
             elif (
                 volume.status.phase == AVAILABLE

@@ -182,7 +182,7 @@ def describe_misspelled_selector(item: Object, cluster: ClusterView) -> str:
     node_name, key = nearest
     node = cluster.nodes[node_name]
     node_value = node.labels.get(key)
-    if not node_value:
+    if not node_value:  # the node lacks the label, or something else excludes it and `key` is ""
         return ""
     if not likely_intended_name(item.template.spec.node_selector[key], [node_value]):
         return ""
@@ -234,7 +234,7 @@ def initial_pods_of_node(node: Node, like: NodeView, cluster: ClusterView) -> It
         sibling = next(
             (other.pod for other in like.pods if _daemon_set_key(other.pod) == key), None
         )
-        pod = admit_pod(_new_daemon_pod(daemon_set, node, sibling), admission, "")
+        pod = admit_pod(_new_daemon_pod(daemon_set, node, sibling), admission, uid="")
         # An admission webhook may have narrowed the pod's node affinity.
         if RequiredNodeAffinity.of(pod).matches(node_view):
             yield replace(pod, status=PodStatus())
@@ -284,6 +284,7 @@ def static_pods(node: Node, like: NodeView) -> Iterator[Pod]:
     """
     for view in like.pods:
         owner = view.pod.metadata.controller
+        is_annotated = view.pod.metadata.annotations.get(DAEMON_POD_ANNOTATION) == "true"
         # The API server shows a static pod as a mirror pod, which its Node owns.
         if owner is not None and owner.kind == "Node":
             pod = view.pod.as_replacement()
@@ -291,9 +292,7 @@ def static_pods(node: Node, like: NodeView) -> Iterator[Pod]:
             name = f"{pod.name.removesuffix(f'-{like.name}')}-{node.name}"
             metadata = replace(pod.metadata, name=name, owner_references=(new_owner,))
             yield replace(pod, metadata=metadata)
-        elif view.pod.metadata.annotations.get(
-            DAEMON_POD_ANNOTATION
-        ) == "true" and not _daemon_set_key(view.pod):
+        elif is_annotated and not _daemon_set_key(view.pod):
             pod = view.pod.as_replacement()
             name = f"{pod.name}-{node.name}"
             yield replace(pod, metadata=replace(pod.metadata, name=name, owner_references=()))

@@ -92,7 +92,7 @@ class ReportedMessage(Record):
 
     @classmethod
     def of(cls, reason: str, message: str, source: Origin | None = None) -> Self:
-        """Build a Reported from a reason and a message, removing credentials from the message."""
+        """Build one from a reason and a message, removing credentials from the message."""
         return cls(reason, phrases_in(message), without_credentials(message), source=source)
 
     @classmethod
@@ -135,6 +135,7 @@ class ReportedMessage(Record):
     @property
     def is_verbatim(self) -> bool:
         """Whether the full message is available. A saved snapshot keeps only known phrases."""
+        # A text that does not change when it is reduced to its phrases counts as reduced already.
         return self.text != without_credentials(only_phrases(self.text))
 
     @property
@@ -236,7 +237,7 @@ class ReportedMessage(Record):
         """Return `summary` as a full sentence, whose subject `who` is the reporting component."""
         if self.times > 1:
             verb = "has reported"
-        elif self.age(calendar):
+        elif self.age(calendar):  # once, at a known time in the past
             verb = "reported"
         else:
             verb = "reports"
@@ -326,6 +327,7 @@ def is_refuted(report: ReportedMessage, item: Object, snapshot: Snapshot) -> boo
     """Return whether a report about `item` calls a ConfigMap missing, although it exists."""
     phrase = report.phrase(Meaning.MISSING_CONFIG_MAP)
     names = phrase.names if phrase else ()
+    # `other_config_maps` lists the ConfigMaps in the input files whose data kschedx ignores.
     return any(f"{item.namespace}/{name}" in snapshot.other_config_maps for name in names)
 
 

@@ -77,6 +77,7 @@ class NamingField(Record, dict=True):
         if not self.is_dangling:
             return None
         valid_values = self._valid_values or set()
+        # If nothing has a label with this key, the key is more likely wrong than the value.
         if not valid_values and self.path[-2] in _LABEL_MAPPINGS:
             return self._correct_label_key()
 
@@ -194,21 +195,23 @@ def _known_objects(field: NamingField) -> Iterator[RequiredObject]:
     """
     cluster = field.cluster
     namespace = field.namespace
-    candidates = set(required_by_ready_pods(cluster.as_read or cluster, namespace))
+    before_change = cluster.as_read or cluster
+    candidates = set(required_by_ready_pods(before_change, namespace))
     for address in (*cluster.unread_objects, *cluster.read_keys, *cluster.rewritten):
         kind, object_namespace, name = address
         if object_namespace != namespace:
             continue
-        document = cluster.unread_object(*address)
-        written = cluster.rewritten.get(address)
-        read_keys = cluster.read_keys.get(address)
+        document = cluster.unread_object(*address)  # from the input files
+        written = cluster.rewritten.get(address)  # by the simulated change
+        read_keys = cluster.read_keys.get(address)  # None if it was not read, or does not exist
         if document or written or read_keys is not None:
             written_keys: Iterable[str] = written.keys if written else ()
             keys = (*data_keys_in(document), *(read_keys or ()), *written_keys)
             # The empty key stands for the object itself.
             candidates.update(RequiredObject(kind, name, key) for key in ("", *keys))
 
-    # Leave out the objects and keys that a simulated change has removed.
+    # Leave out the objects and keys that a simulated change has removed. `written` is None for an
+    # object that the change leaves alone, and its `keys` maps a removed key to False.
     for candidate in candidates:
         written = cluster.contents_of(candidate.kind, namespace, candidate.name)
         if written is None or (written.exists and written.keys.get(candidate.key, True)):

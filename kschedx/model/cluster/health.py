@@ -113,7 +113,7 @@ def condition_fault(item: Object, condition: Condition) -> Fault:
 
 def _lease_fault(lease: Lease, cluster: ClusterView) -> Fault | None:
     source = Origin.of(lease, "spec.renewTime")
-    if lease.spec.renew_time and not lease.spec.holder_identity:
+    if lease.spec.renew_time and not lease.spec.holder_identity:  # it was held, and then given up
         return Fault("has expired", "has no holder", source)
     age = age_of(lease.spec.renew_time, cluster.calendar) or 0
     if age > max(_LEASE_SECONDS, 2 * lease.spec.lease_duration_seconds):
@@ -226,8 +226,9 @@ def _has_just_crashed(
     if last_exit is None or not last_exit.exit_code or status.ready:
         return False
     if status.state.terminated is not None:
+        # It is stopped now. A first exit counts only if it has ended the pod.
         return bool(status.restart_count) or pod.terminal
-    if age is None:
+    if age is None:  # without a time, only repeated crashes count
         return status.restart_count > 1
     return age <= _RECOVERY_SECONDS
 

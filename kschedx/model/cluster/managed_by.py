@@ -78,6 +78,7 @@ def managed_by(item: Object, snapshot: Snapshot, *, only: str = "") -> ManagedBy
 
     deployer = deployer_of(item, snapshot)
     tool = deployer.deploy_tool
+    # Kubernetes' add-on manager keeps applying the objects with this label.
     if item.metadata.labels.get(ADD_ON_MODE) == "Reconcile":
         return _ADD_ON
     if deployer.eks_add_on:
@@ -86,7 +87,7 @@ def managed_by(item: Object, snapshot: Snapshot, *, only: str = "") -> ManagedBy
     # An option on the object can tell the tool to ignore the object, or only to create it.
     if tool is UNKNOWN_TOOL or options.has(*tool.ignore, tool.create_only):
         return None
-    rule = DRIFT_RULES[tool.code]
+    rule = DRIFT_RULES[tool.code]  # how the tool treats manual changes, with the texts about it
     namespace, name = _find_application(item, tool)
     display_name = name if namespace in ("", item.namespace) else f"{namespace}/{name}"
     source = f"{rule.noun} {display_name}" if name else f"its {rule.noun}"
@@ -97,6 +98,7 @@ def managed_by(item: Object, snapshot: Snapshot, *, only: str = "") -> ManagedBy
     if only == "add" and keeps_other_fields:
         return ManagedBy(source, place, ON_NEW_FIELD, reverts=False)
     if tool is HELM:  # Helm has no controller, so a patch lasts until the next upgrade.
+        # With server-side apply, a patch can make that upgrade fail. None means that it is unknown.
         server_side = field_owners(item, snapshot).server_side
         on_patch = ON_REMOVAL if only == "remove" else ON_CONFLICT[server_side]
         return ManagedBy(source, place, on_patch, reverts=False, is_helm=True)
@@ -109,7 +111,7 @@ def managed_by(item: Object, snapshot: Snapshot, *, only: str = "") -> ManagedBy
         source,
         place,
         on_patch,
-        reverts=undoes_patches is not False,
+        reverts=undoes_patches is not False,  # if it is unknown, the patch may be reverted
         keeps_other_fields=keeps_other_fields,
     )
 

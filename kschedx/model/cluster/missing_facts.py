@@ -5,7 +5,9 @@ although a real one might. The answer must say so instead of reporting success. 
 report the unread kinds that they need themselves, and this module covers the other gaps.
 
 In this file, `snapshot.as_read` is the cluster before any simulated change, and `snapshot.unread`
-names the kinds that could not be read. A "clause" is a part of a sentence for the user.
+names the kinds that could not be read. `snapshot.read(kind)` is true if the objects of a kind are
+known. A kind can be neither, as in a dump that just has no such objects. A "clause" is a part of a
+sentence for the user.
 """
 
 from collections.abc import Iterator
@@ -125,6 +127,7 @@ def _kinds_affecting_admission(
     if (name := pod.spec.runtime_class_name) and not snapshot.get(RuntimeClass, name):
         yield RuntimeClass, f"{name} may add an overhead or a nodeSelector"
     account = names_by_refusal_code(pod.spec, source, snapshot)[NO_SERVICE_ACCOUNT]
+    # `account` is the name of the pod's ServiceAccount, or None if the input does not show it.
     if account and not _has_account(account, source, snapshot):
         yield ServiceAccount, f"{account} may not exist"
     if any(name.endswith(VPA_WEBHOOK) for name, _ in mutators_of(pod, snapshot)):

@@ -59,11 +59,11 @@ def is_per_node_label(key: str, node: Node, snapshot: Snapshot) -> bool:
     if not value or _LOCATION_KEY.search(key) or value in map(node.labels.get, _LOCATION_LABELS):
         return False
     if not _identifies_node(value, node):
-        is_flag = value == "true"
+        is_flag = value == "true"  # any node may have this value, even if only one has it now
         if is_flag or not _is_csi_topology_key(key, node, snapshot):
             return False
     node_names_by_value = _grouping_by_label(key).of(snapshot.all(Node))
-    return node_names_by_value.get(value, set()) <= {node.name}
+    return node_names_by_value.get(value, set()) <= {node.name}  # no other node has the value
 
 
 def _is_csi_topology_key(key: str, node: Node, snapshot: Snapshot) -> bool:

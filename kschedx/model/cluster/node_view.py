@@ -215,6 +215,7 @@ class NodeView:
         new_cache = view.__dict__
         for name in old_cache.keys() & ("allocatable", "image_names"):
             new_cache[name] = old_cache[name]
+        # After a removal, computing the ports anew could differ from upstream: see `_ports_after`.
         if "host_ports" in old_cache or any(pod.host_ports for pod in removed):
             new_cache["host_ports"] = self._ports_after(added, removed)
         if "requested" in old_cache:

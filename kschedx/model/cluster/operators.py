@@ -69,6 +69,7 @@ def operator_of_pod(pod: Pod, snapshot: Snapshot) -> OperatorResource | None:
         if top_owner.kind in rule.last_owner_kinds and rule.label in pod.labels and has_extra_label:
             name = top_owner.name if rule.same_name else pod.labels[rule.label]
             return OperatorResource(rule.group, rule.kind, name)
+    # The last owner is either the custom resource itself, or a workload that the resource owns.
     item = find_object(ObjectIdentity(top_owner.kind, pod.namespace, top_owner.name), snapshot)
     if item is None or isinstance(item, CustomResource):
         return _as_custom_resource(top_owner)
@@ -151,6 +152,7 @@ def _as_custom_resource(owner: OwnerReference) -> OperatorResource | None:
     group = owner.api_version.rpartition("/")[0]
     # Built-in API groups have no dot, as "apps" shows, or end with ".k8s.io".
     looks_built_in = "." not in group or group.endswith(".k8s.io")
+    # `OWNER_KINDS` lists the known operators' resources, which count whatever their group is.
     if looks_built_in and (group, owner.kind) not in OWNER_KINDS:
         return None
     return OperatorResource(group, owner.kind.removesuffix(f".{group}"), owner.name)
@@ -170,6 +172,7 @@ def part_name_of(operated: OperatorResource, pod: Pod, field: str = "") -> str:
     prefix, placeholder, _ = template.partition("{part}")
     prefix = prefix.replace("{name}", operated.name)
     value = pod.labels.get(rules.part_label, "")
+    # `part_names` has the fixed name of a part by its field, where the two differ.
     if field and value in rules.part_names.values() and value != rules.part_names.get(field):
         return ""  # The part is defined by another field, as Ray's head is.
     return value.removeprefix(prefix) if placeholder and value.startswith(prefix) else ""

@@ -5,6 +5,9 @@ kinds, such as LeaderWorkerSet, name their workload in a label instead. A snapsh
 were read from a cluster or a file) may lack any link of the chain, so some functions fall back on
 names and labels.
 
+A kind that `holds_one_revision` is a ReplicaSet, and one that `uses_replica_sets` is a Deployment
+or an Argo Rollout. `ROLLED_OUT` has the kinds that roll out a changed template, and
+`BY_TYPE[kind].custom` says whether a kind is a custom resource.
 Upstream: pkg/controller/deployment/util/deployment_util.go ListReplicaSets,
 pkg/controller/statefulset/stateful_set_utils.go getParentNameAndOrdinal (v1.35.4).
 Differences: a controller is recognized by its group, kind and name, its uid is ignored.
@@ -116,6 +119,7 @@ def workload_named_by_label(item: Object, snapshot: Snapshot) -> Templated | Non
     """
     for kind in _KINDS_WITH_NAME_LABEL:
         name = item.metadata.labels.get(kind.name_label)
+        # The label counts only on an object that has a controller, and not on the workload itself.
         if name is not None and item.metadata.controller is not None and not isinstance(item, kind):
             return snapshot.get(kind, f"{item.namespace}/{name}")
     return None

@@ -83,6 +83,7 @@ def tolerates(toleration: Toleration, taint: Taint, *, comparing: bool = False) 
 
     Set `comparing` if the feature gate TaintTolerationComparisonOperators is on.
     """
+    # An empty effect or key matches every taint, and an empty operator means Equal.
     if toleration.effect and toleration.effect != taint.effect:
         return False
     if toleration.key and toleration.key != taint.key:

@@ -206,12 +206,14 @@ def namespace_deletion_refusals(snapshot: Snapshot, name: str) -> Iterator[Creat
         )
 
 
+def _is_from_manifest(pod: Pod) -> bool:
+    """Return whether the pod comes from a manifest, or from a template that a change writes."""
+    return START_ANNOTATION in pod.metadata.annotations
+
+
 def _priority_refusals(pod: Pod, admission: Admission) -> Iterator[CreationRefusal]:
     """Yield a refusal if the pod's priority or preemptionPolicy contradicts its PriorityClass."""
-    # The annotation START marks a pod from a manifest, or from a template that a change writes.
-    if START_ANNOTATION not in pod.metadata.annotations or not admission.snapshot.read(
-        PriorityClass
-    ):
+    if not _is_from_manifest(pod) or not admission.snapshot.read(PriorityClass):
         return
     spec = pod.spec
     name = spec.priority_class_name
@@ -223,7 +225,7 @@ def _priority_refusals(pod: Pod, admission: Admission) -> Iterator[CreationRefus
         ("priority", spec.priority, priority_class.value),
         ("preemptionPolicy", spec.preemption_policy, class_policy),
     ):
-        if pod_value not in (None, "", class_value):
+        if pod_value not in (None, "", class_value):  # an unset field gets the class's value
             holder = f"PriorityClass {name}" if name else "a pod without a PriorityClass"
             message = f"its {field} is {pod_value}, and {holder} has {class_value}"
             yield CreationRefusal("pod-invalid", message, about=field)
@@ -246,7 +248,7 @@ def _runtime_class_refusals(
 ) -> Iterator[CreationRefusal]:
     """Yield a refusal for overhead without a RuntimeClass, or a nodeSelector that defies one."""
     name = pod.spec.runtime_class_name
-    if pod.spec.overhead and not name and START_ANNOTATION in pod.metadata.annotations:
+    if pod.spec.overhead and not name and _is_from_manifest(pod):
         yield CreationRefusal(
             "pod-invalid", "only a RuntimeClass may set overhead", about="overhead"
         )
@@ -267,10 +269,9 @@ def _missing_object_refusals(
     for code, name in names_by_refusal_code(pod.spec, source, snapshot).items():
         if not name or name in SYSTEM_PRIORITIES:  # every cluster has the system classes
             continue
-        if (
-            named_object_exists(KINDS_BY_REFUSAL_CODE[code], name, pod.namespace, snapshot) is False
-        ):  # None means unknown
-            about = f"{KINDS_BY_REFUSAL_CODE[code].kind_name} {name}"
+        kind = KINDS_BY_REFUSAL_CODE[code]
+        if named_object_exists(kind, name, pod.namespace, snapshot) is False:  # None is unknown
+            about = f"{kind.kind_name} {name}"
             yield CreationRefusal(code, f"{about} does not exist", name=name, about=about)
 
 
@@ -284,6 +285,7 @@ def _pod_security_refusals(
         return
     traits = traits_of(source, snapshot) or frozenset()
     rules = level.rules_violated_by(traits)
+    # A rule that `is_required` demands a setting, such as runAsNonRoot, instead of forbidding one.
     if any(rule.is_required for rule in rules) and _pods_get_security_context(
         source.namespace, snapshot
     ):
@@ -349,6 +351,7 @@ def _limit_range_with_default(
             return ""  # the template states the limit, so no default applies
     for limit_range in limit_ranges:
         for item in limit_range.spec.limits:
+            # -1 stands for no default, because it equals no valid limit.
             if to_milli(item.default.get(refusal.resource, -1)) == to_milli(limit):
                 return limit_range.name
     return ""

@@ -89,7 +89,7 @@ def group_of_new_job(job: VolcanoJob, pods: Sequence[PodView]) -> PodGroup:
     min_member = job.spec.min_available or sum(task_minimums.values())
     # The group's minResources are the summed requests of the first `min_member` pods.
     ordered = sorted(pods, key=lambda pod: -pod.priority)
-    if min_member >= sum(task_minimums.values()):
+    if min_member >= sum(task_minimums.values()):  # those pods can cover every task's minimum
         ordered = _task_minimums_first(ordered, task_minimums)
     total_requests: Counter[str] = Counter()
     for pod in ordered[:min_member]:

@@ -77,7 +77,7 @@ class PodStart(Record, dict=True):
         )
         if obstacle.path != ("image",) or obstacle.container not in with_placeholder:
             return False
-        if self.cluster.assumed_nodes:
+        if self.cluster.assumed_nodes:  # the made-up cluster of `check --no-cluster`
             return True
         if self.source.metadata.annotations.get(DRAFT_ANNOTATION):
             return True
@@ -91,7 +91,7 @@ class PodStart(Record, dict=True):
         """
         real_cluster = self.cluster.as_read or self.cluster
         stored = self.stored
-        if obstacle.path[0] == "readinessGates":
+        if obstacle.path[0] == "readinessGates":  # `path` leads to the field at fault
             # If any Ready pod has the gate's condition, some controller sets that condition.
             condition_type = obstacle.path[1]
             ready_pods = (pod for pod in real_cluster.all(Pod).values() if pod.ready)
@@ -99,6 +99,7 @@ class PodStart(Record, dict=True):
                 return True
         if stored is None or not has_only_ready_pods(stored, real_cluster):
             return False
+        # All pods of the old version are Ready. So an obstacle that it has too does no harm.
         settings = start_settings_of(stored, real_cluster)
         return obstacle in self._apply_kubelet_rules(
             stored, template_of(stored).spec, settings, real_cluster

@@ -165,7 +165,7 @@ def _find_pools(cluster: ClusterView, _status_text: Hashable) -> Pools:
     unlabelled = list(similar_nodes.values())
     names = _name_unlabelled_pools(unlabelled, list(labelled.values()))
     for name, members in zip(names, unlabelled, strict=True):
-        pools.append(_build_pool(name, members, None))
+        pools.append(_build_pool(name, members, groups=None))
     pools.sort(key=lambda pool: (-len(pool.nodes), pool.name))
     return Pools(tuple(pools), status, tuple(group for group in groups if not group.nodes))
 
@@ -179,7 +179,7 @@ def _build_pool(name: str, nodes: Sequence[Node], groups: Sequence[GroupMembers]
     groups_with_nodes = tuple(group for group in groups or () if group.nodes)
     statuses = [status for group in groups_with_nodes for status in group.statuses]
     autoscaler = ""
-    if statuses:
+    if statuses:  # Cluster Autoscaler reports on the pool's groups
         autoscaler = CLUSTER_AUTOSCALER
     elif NODE_POOL in nodes[0].labels:
         autoscaler = KARPENTER

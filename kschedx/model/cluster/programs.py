@@ -170,12 +170,12 @@ def has_word(text: str, word: str) -> bool:
         return False
     parts = words_in(text)
     for part, next_part in pairwise((*parts, "")):
-        if word in (part, part + next_part):
+        if word in (part, part + next_part):  # one part, or two that a separator splits
             return True
         if len(word) >= _MIN_PREFIX and part.endswith(word):
             return True
         if part in COMMON_WORDS:
-            continue
+            continue  # sharing only a beginning with a word such as "kube" proves nothing
         if len(word) >= _MIN_PREFIX - 1 and part.startswith(word):
             return True
         if len(part) >= _MIN_PREFIX and word.startswith(part):
@@ -201,7 +201,8 @@ def word_scores(name: str, programs: Sequence[Program], asker: Pod) -> dict[int,
         if word in COMMON_WORDS or word.isdecimal():
             continue
         # A word that the waiting pod has too is probably the name of the user's own company or
-        # application. That does not hold if the pod may itself be a part of the product.
+        # application. That does not hold if the pod may itself be a part of the product, nor for
+        # the word that names the product, which has the factor 2.
         is_askers_word = factor <= 1 and has_word(asker_text, word) and not asker_is_infrastructure
         if not (is_askers_word and has_domain):
             scores += _score_word(word, factor, programs)
@@ -237,7 +238,7 @@ def _score_word(word: str, factor: int, programs: Sequence[Program]) -> Counter[
     points: Counter[int] = Counter()
     namespaces: set[str] = set()
     for index, program in enumerate(programs):
-        weight = program.weight_of(word)
+        weight = program.weight_of(word)  # 2 in its names, 1 only in its context, else 0
         if weight:
             points[index] = weight * factor if factor else weight - 1
         if weight or has_word(program.images, word):

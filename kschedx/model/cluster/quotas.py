@@ -102,6 +102,7 @@ def quota_refusals(
     for quota in sorted(namespace_quotas, key=lambda quota: quota.name):
         if not _covers(quota, pod.pod):
             continue
+        # `status.hard` is empty until the quota controller has written a status.
         uses_status = by_status and bool(quota.status.hard)
         covered = [] if uses_status else existing
         if quota.spec.scopes or quota.spec.scope_selector is not None:
@@ -169,7 +170,7 @@ def next_quota_refusals(
     quotas = snapshot.all(ResourceQuota)
     for refusal in quota_refusals(next_pod, quotas.values(), others, idle=overdue, by_status=True):
         # The status can be verified only with all pods. count/pods includes finished pods, which a
-        # dump often leaves out.
+        # dump often leaves out. A `need` of 0 marks a missing request, which is not about usage.
         can_verify = snapshot.complete and refusal.need and refusal.resource != POD_OBJECTS
         if can_verify:
             charged = (PodView.of(pod, accounting) for pod in unfinished if pod.key not in overdue)
@@ -388,7 +389,7 @@ def _containers_omitting(resource: str, pod: PodView) -> list[str]:
     """
     prefix, _, name = resource.rpartition(".")
     if name not in (CPU, MEMORY) or prefix not in ("", "requests", "limits"):
-        return []
+        return []  # only quotas on cpu and memory require this
     # The containers need no amounts of their own if the pod has `spec.resources`.
     pod_level = pod.pod.spec.resources if pod.accounting.pod_level else None
     if pod_level and any(map(supported_at_pod_level, (*pod_level.requests, *pod_level.limits))):
@@ -412,7 +413,7 @@ def _covers(quota: ResourceQuota, pod: Pod) -> bool:
 def _in_scope(scope: ScopedResourceSelectorRequirement, pod: Pod) -> bool:
     """Return whether the pod is in this quota scope. Upstream: podMatchesScopeFunc."""
     match scope.scope_name:
-        case "NotTerminating":
+        case "NotTerminating":  # no pod has `activeDeadlineSeconds` here, as it is not read
             return True
         case "BestEffort":
             return _is_best_effort(pod)

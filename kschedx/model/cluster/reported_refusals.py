@@ -106,9 +106,9 @@ def refusal_still_applies(
     A refusal that cannot be checked at all, such as a webhook's denial, is assumed to last.
     """
     refusal = refusal_in(report)
-    if (
-        refusal.code in KINDS_BY_REFUSAL_CODE
-    ):  # a missing PriorityClass, RuntimeClass or ServiceAccount
+    if refusal.code in KINDS_BY_REFUSAL_CODE:
+        # A PriorityClass, RuntimeClass or ServiceAccount was missing. That lasts unless the object
+        # is known to exist now.
         return not named_object_exists(
             KINDS_BY_REFUSAL_CODE[refusal.code], refusal.name, namespace, snapshot
         )
@@ -126,6 +126,7 @@ def _absence_is_certain(kind: type[Object], namespace: str, snapshot: Snapshot) 
     If a dump has no object of the kind at all, the controller's report is trusted more than the
     user's `--complete`.
     """
+    # A plain dump has no `taken_at`, unlike a snapshot that kschedx has taken from a cluster.
     return snapshot.read(kind, namespace) and bool(snapshot.taken_at or snapshot.all(kind))
 
 

@@ -7,6 +7,10 @@ if the change takes it away, or if its kind was really read. Otherwise it is in 
 
 The option `--read-keys` reads the names of the keys from the cluster. What it finds counts more
 than a Ready pod, which may have started before the object was deleted.
+
+In a snapshot, `rewritten` has the objects that the change writes or deletes, `read_keys` has what
+`--read-keys` found (None for a missing object), and `unread_object` returns an object of a dump. A
+`RequiredObject` with an empty `key` stands for the whole object.
 """
 
 from collections.abc import Container, Iterator
@@ -127,15 +131,17 @@ class RequiredObjects(Record, dict=True):
         if written is not None:
             if not written.exists:
                 return wanted.without_key, _DELETED
+            # An object that `is_assumed`, such as an operator's, counts as having every key.
             if not wanted.key or written.keys.get(wanted.key) or written.is_assumed:
                 return None
+            # `keys` maps a written key to True and a removed one to False. None here is unknown.
             keeps_key = written.keys.get(wanted.key, written.keeps_other_keys)
             if not keeps_key:
                 return self._problem_after_write(wanted, written, is_gone=keeps_key is False)
 
         # The change leaves the object or key as it was. Did it exist before?
         if wanted.may_be_needless or self.cluster.assumed_nodes:
-            return None
+            return None  # the pod may start without it, or there is no real cluster to look at
         is_read = (wanted.kind, self.source.namespace, wanted.name) in self.cluster.read_keys
         if not is_read and self._is_in_use(wanted):
             return None
@@ -156,6 +162,7 @@ class RequiredObjects(Record, dict=True):
             return self._problem_in_input(wanted)
         if existed:
             return wanted, _MAY_BE_REMOVED
+        # An object that is written without any data is probably filled in later.
         return wanted, _NOT_KNOWN if written.keys else _NOT_MADE_YET
 
     def _was_read_without(self, wanted: RequiredObject) -> bool:

@@ -194,6 +194,7 @@ def changes_since(
     after = value_at(snapshot.original(workload), "spec.template")
     if before and after:
         return _compare_fields(_flatten_template(before), _flatten_template(after))
+    # The annotation stands in for a missing manifest. It compares only with the previous revision.
     saved = None if after else decode_annotation(workload, TEMPLATE_FACTS, TemplateFacts)
     if saved and saved.changes and revision is previous_revision(workload, snapshot):
         return saved.changes
@@ -242,7 +243,7 @@ def revision_number(revision: Revision) -> int:
 
 def is_of_revision(pod: Pod, revision: Revision) -> bool:
     """Return whether a pod of the revision's workload was made from that revision."""
-    if revision.owns_pods:
+    if revision.owns_pods:  # a ReplicaSet, as opposed to a ControllerRevision
         return owner_of(pod.metadata) == Owner.of(revision)
     # The label has the revision's whole name for a StatefulSet, and only its hash for a DaemonSet.
     return f"-{revision.name}".endswith(f"-{pod.labels.get(REVISION_LABEL)}")
@@ -368,7 +369,7 @@ def _compare_fields(
 
 
 def _format_or_hide(path: str, value: Any) -> str:
-    """Return a value as text, or HIDDEN if it may be a secret."""
+    """Return a value as text, or HIDDEN_VALUE if it may be a secret."""
     if value is None:
         return ""
     text = str(value).lower() if isinstance(value, bool) else str(value)

@@ -133,6 +133,7 @@ def _root_user(pod: PodToStart) -> Iterator[StartObstacle]:
         if forbids_root and user == 0:
             yield StartObstacle(
                 f"container {container.name} has runAsUser 0, which runAsNonRoot forbids",
+                # Without a container, the path refers to the pod's own securityContext.
                 container="" if context.run_as_user is None else container.name,
                 path=("securityContext", "runAsUser"),
             )
@@ -225,7 +226,7 @@ def _wrong_volume_mode(pod: PodToStart) -> Iterator[StartObstacle]:
     """
     for mount in pod.settings.setup.mounts:
         mode = pod.volume_modes.get(mount.volume, "")
-        right_field = _FIELD_BY_VOLUME_MODE.get(mode, mount.field)
+        right_field = _FIELD_BY_VOLUME_MODE.get(mode, mount.field)  # an unknown mode passes
         if right_field != mount.field:
             clause = (
                 f"the claim of volume {mount.volume} has the volumeMode {mode}, so container "

@@ -89,10 +89,11 @@ class StartProgress(Record):
         setback = None if has_sandbox or pod.all_containers_running else _find_setback(events)
         claim_keys = (f"{pod.namespace}/{claim_name(pod, volume)}" for volume in pod.spec.volumes)
         pull_reasons = [event.reason for event in events if event.reason in ("Pulling", "Pulled")]
+        # If the input omits fields of the pod, it may also omit the time when the pod got its node.
+        has_exact_start = bool(status.start_time or not snapshot.unknown_fields_of(pod))
         return cls(
             seconds=_seconds_on_node(pod, snapshot, calendar),
-            is_time_exact=calendar.known
-            and bool(status.start_time or not snapshot.unknown_fields_of(pod)),
+            is_time_exact=calendar.known and has_exact_start,
             node_ready=node_readiness(pod.spec.node_name, snapshot),
             lacks_container_statuses=not statuses,
             container=_container_named(pod, current.name) if current is not None else None,
@@ -173,12 +174,13 @@ def _container_error(
     waiting = status.state.waiting or Waiting()
     from_status = ReportedMessage.of(waiting.reason, waiting.message, container_origin(pod, status))
     is_pull_error = waiting.reason in IMAGE_ERRORS
-    # An "echo" is a message that only repeats the reason, such as "Error: ImagePullBackOff".
+    # Skip the events that only repeat the reason, such as "Error: ImagePullBackOff".
     failures = [
         event
         for event in events
         if event.reason == "Failed" and not repeats_container_status(event)
     ]
+    # A pull error names its cause only with a recognized phrase. For others, any message does.
     status_names_cause = from_status.meaning if is_pull_error else from_status.text
     if status_names_cause or waiting.reason == "CrashLoopBackOff":
         # Take only an event about the same error.

@@ -92,6 +92,8 @@ _LOOSELY_RELATED: Final = 3
 """The nearness of loosely related objects, such as an older ReplicaSet that still wants pods."""
 _MIN_SHOWN: Final = 2
 """The lowest nearness in `AlsoReported.items`. A Warning below it goes to `earlier`."""
+_EARLIER: Final = 0
+"""The nearness of a Warning that is over or repeated, which therefore goes to `earlier`."""
 _PER_WORD: Final = 3
 """The nearness that an object gains for a rare word that it shares with the pod."""
 
@@ -183,7 +185,7 @@ def _is_outdated_or_redundant(event: ReportedMessage, item: Object, cluster: Clu
             return True
     transitions = (condition.last_transition_time or "" for condition in item.status.conditions)
     last_transition = max(transitions, default="")
-    if event.seen_at and event.seen_at < last_transition:
+    if event.seen_at and event.seen_at < last_transition:  # the pod's state has changed since
         return True
     # The status of a container may already show the same error.
     statuses = (*item.status.init_container_statuses, *item.status.container_statuses)
@@ -303,11 +305,11 @@ class Surroundings(Record, dict=True):
         yield from self._event_reports(item, name, nearness)
         if isinstance(item, OtherObject):  # a custom resource that kschedx has no class for
             for condition in conditions_of(item):
-                if condition.type not in GOOD_IF_TRUE | BAD_IF_TRUE:
+                if condition.type not in GOOD_IF_TRUE | BAD_IF_TRUE:  # its meaning is unknown
                     yield _Ranked(_MIN_SHOWN, condition_fault(item, condition).statement(name))
 
     def _event_reports(self, item: Object, name: str, nearness: int) -> Iterator[_Ranked]:
-        """Yield an object's notable events. Warnings that are over or repeated get nearness 0."""
+        """Yield an object's notable events. Warnings that are over or repeated get `_EARLIER`."""
         cluster = self.cluster
         present = [
             event for event in present_warnings(item, cluster) if not self._repeats_answer(event)
@@ -321,6 +323,8 @@ class Surroundings(Record, dict=True):
         seen = set()
         for event in events:
             key = _repetition_key(event)
+            # Skip a repetition, unless it is the one that still applies. Of the many FailedScaleUp
+            # events with one meaning, only the newest is ever shown.
             if key in seen and (event not in present or event.reason == _FAILED_SCALE_UP):
                 continue
             seen.add(key)
@@ -334,9 +338,9 @@ class Surroundings(Record, dict=True):
                 # A saved snapshot lacks the message but must give the same answer, so omit it.
                 text = f"{name} has the Warning {event.occurrences(cluster.calendar)}."
                 if not (newest_failure and event.phrases == newest_failure.phrases):
-                    yield _Ranked(0, Statement(text, event.source))
+                    yield _Ranked(_EARLIER, Statement(text, event.source))
             elif event.warning:
-                yield _Ranked(0, statement)
+                yield _Ranked(_EARLIER, statement)
 
     def _sibling_reports(self) -> Iterator[_Ranked]:
         """Yield the Warnings of the other Pending pods, one for each reason that the pod lacks."""
@@ -375,7 +379,8 @@ class Surroundings(Record, dict=True):
         )
         nodes = (cluster.nodes[name].node for name in self.nodes if name in cluster.nodes)
         for node in nodes:
-            yield from (report for report in self._object_reports(node) if report.nearness)
+            reports = self._object_reports(node)
+            yield from (report for report in reports if report.nearness != _EARLIER)
             yield from self._rare_condition_reports(node, condition_counts)
             age = age_of(node.metadata.creation_timestamp, cluster.calendar)
             if age and age <= _NEW_NODE_SECONDS and len(self.nodes) == 1:

@@ -94,6 +94,7 @@ class TargetPools(Record, dict=True):
         pools_with = self.all_pools.containing
         # A selector for only a zone or a platform matches nodes, but does not point to a pool.
         selected = access.selected if self.selectors else frozenset()
+        # A selector that matches no node is probably a mistake, so it then excludes nothing.
         allowed = access.selected or frozenset(self.cluster.nodes)
         sibling_nodes = (node for node in self._sibling_nodes() if node in (selected or allowed))
         pools = pools_with(sibling_nodes)
@@ -164,7 +165,7 @@ class TargetPools(Record, dict=True):
         """Return words such as "pool general" for these nodes; empty if node names are better."""
         pools = self.all_pools.containing(nodes) if self.prefers_pool_names else []
         if not 0 < len(pools) <= _MAX_POOLS_NAMED or len(nodes) <= len(pools):
-            return ""
+            return ""  # there are too many pools, or naming them is no shorter than naming nodes
         if len(self.all_pools.items) == 1 and not pools[0].is_labelled:
             return ""  # the whole cluster is one pool, whose name kschedx has made up
         return noun_and_names("pool", [pool.name for pool in pools])
@@ -200,7 +201,7 @@ def _candidate_groups(
 
     All nodes of a group match if its example does, so a large cluster needs only a few tests.
     """
-    if affinity.label_keys is not None:
+    if affinity.label_keys is not None:  # only labels matter, and not the node's name
         return cluster.group_alike_nodes(affinity.label_keys)
     if affinity.terms is not None and len(affinity.terms) == 1:  # as in each pod of a DaemonSet
         # Only the one node that the term names can match.
@@ -264,7 +265,7 @@ def _nodes_by_owner(cluster: ClusterView, namespace: str) -> Mapping[tuple[str, 
             references = view.pod.metadata.owner_references
             if references not in by_references:
                 top = top_controller_of(view.pod, cluster.snapshot)
-                key = ("", "") if top is None else (top.kind, top.name)
+                key = ("", "") if top is None else (top.kind, top.name)  # bare pods share a key
                 by_references[references] = by_workload.setdefault(key, set())
             by_references[references].add(node)
     return by_workload

@@ -90,6 +90,7 @@ class TemplateDifferences(Record):
         )
 
         may_be_newer = owner.may_have_changed_since(pod)
+        # An added toleration does not count, because it cannot keep the pod Pending.
         differs = removed or any(rule.kind is not RuleKind.TOLERATION for rule in added)
         if may_be_newer and differs:
             # If the pods of the current revision differ in the same way, a new pod would too.
@@ -181,6 +182,7 @@ def _default_rules(pod: Pod, owner: Templated, snapshot: Snapshot) -> Iterator[P
     for claim in owner.claim_templates:
         yield PlacementRule(RuleKind.CLAIM, f"{claim.metadata.name}-{pod.name}")
     priority_class = snapshot.get(PriorityClass, pod.spec.priority_class_name)
+    # The API server fills in the default class. A class that is not in the snapshot may be that.
     may_be_default = priority_class is None or priority_class.global_default
     if not owner.template.spec.priority_class_name and may_be_default:
         yield PlacementRule(RuleKind.PRIORITY_CLASS, "", pod.spec.priority_class_name)

@@ -138,7 +138,7 @@ class Unit(Record):
         rounded = self._rounded(value, up=needed)
         whole, fraction = divmod(rounded, 10**self._decimals)
         decimals = f".{fraction:0{self._decimals}}".rstrip("0") if fraction else ""
-        return f"{whole}{decimals}{self.suffix if rounded else ''}"
+        return f"{whole}{decimals}{self.suffix if rounded else ''}"  # zero has no unit
 
     def part(self, value: int) -> str:
         """Format a part of a request. A small one stays exact: "128Mi", and not "0.2Gi"."""

@@ -90,7 +90,7 @@ def is_past_warm_up(pod: Pod, cluster: ClusterView) -> bool:
         return False
     since = ready.last_transition_time if ready else None
     since = since or pod.status.start_time or pod.metadata.creation_timestamp
-    sampled = sample.timestamp or cluster.calendar.timestamp(0)
+    sampled = sample.timestamp or cluster.calendar.timestamp(0)  # the time of the snapshot
     return seconds_between(since, sampled) >= _WARM_UP_SECONDS
 
 
@@ -119,11 +119,11 @@ class ContainerUse(Record):
         workload = template_owner(pod, snapshot)
         running = running_replicas(pod, snapshot)
         uses = {replica.key: use_of(replica, resource, snapshot, container) for replica in running}
-        witnesses = sum(
+        measured_pods = sum(
             uses[replica.key] is not None and is_past_warm_up(replica, cluster)
             for replica in running
         )
-        if not witnesses:
+        if not measured_pods:
             return None
 
         vpa = autoscaler_of(Owner.of(workload) if workload else None, snapshot)
@@ -132,16 +132,16 @@ class ContainerUse(Record):
         else:
             is_set_by_vpa = not vpa.is_off and vpa.policy_for(container).controls(resource)
         autoscalers = with_same_target(vpa, snapshot) if vpa else []
-        recommended, bounded_by = _highest_recommendation(autoscalers, container, resource)
+        recommended, bounding_vpa = _highest_recommendation(autoscalers, container, resource)
         # After an OOM kill, a working recommender raises its bound above the limit. So a bound that
         # would allow a lower request cannot be trusted then.
         if resource == MEMORY and any(
             was_oom_killed(replica, container) for replica in _real_replicas(pod, snapshot)
         ):
-            bounded_by = ""
+            bounding_vpa = ""
         highest = max(use or 0 for use in uses.values())
         is_autoscaled = is_set_by_vpa or _has_hpa_for(resource, pod, snapshot)
-        return cls(highest, witnesses, len(running), recommended, bounded_by, is_autoscaled)
+        return cls(highest, measured_pods, len(running), recommended, bounding_vpa, is_autoscaled)
 
     @property
     def least_request(self) -> int:
@@ -165,6 +165,7 @@ def _highest_recommendation(
         uncapped = scheduler_amount(resource, recommendation.uncapped_target.get(resource, 0))
         _, max_allowed = autoscaler.policy_for(container).bounds(resource)
         # A VPA cuts its recommendation off at `maxAllowed`, and the real need may then be higher.
+        # Each of the three amounts is 0 if it is not set.
         is_capped = 0 < max_allowed <= upper or uncapped > upper
         if is_capped or (upper and autoscaler.has_unreliable_recommendation):
             is_trusted = False

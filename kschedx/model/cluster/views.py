@@ -162,7 +162,7 @@ class ClusterView:
     def nodes_with_free(self, amounts: Mapping[str, int]) -> list[NodeView]:
         """Return the nodes that have these amounts to spare, in the order of `nodes`."""
         needs = tuple([(name, need) for name, need in amounts.items() if need > 0])
-        names = self.grouped(has_free, needs).get(True, ())
+        names = self.grouped(has_free, needs).get(True, ())  # the group of the nodes with room
         return [self.nodes[name] for name in self.sort_node_names(names)]
 
     def group_alike_nodes(
@@ -226,6 +226,7 @@ class ClusterView:
     def nodes_that_may_score(self, pod: PodView) -> Iterable[NodeView]:
         """Return, unordered, the nodes with a pod whose affinity may affect the scores of `pod`."""
         groups = self.grouped(scoring_labels)
+        # The group None has the nodes with a term that may select a pod with any labels.
         names = (groups.get(label, ()) for label in (None, *pod.labels.items()))
         return map(self.nodes.__getitem__, set[str]().union(*names))
 
@@ -334,8 +335,8 @@ class ClusterView:
         if stored is None or stored.terminal:
             return None
         if not stored.spec.node_name or stored.spec.node_name in self.snapshot.all(Node):
-            return None
-        return self.view(stored)
+            return None  # the view would list such a pod, so a simulation has removed it
+        return self.view(stored)  # its node is missing
 
     def runs(self, pod: Pod) -> bool:
         """Return whether the pod is on one of these nodes, and neither finished nor terminating."""
@@ -376,6 +377,7 @@ class ClusterView:
         only_pods_differ = all(old and view and old.node is view.node for old, view in pairs)
         if only_pods_differ:
             self._copy_cache_to(new, ("_node_cache",))
+        # The affinity caches stay valid if no changed node has, or had, a pod with affinity.
         if not any(view and view.pods_with_affinity for pair in pairs for view in pair):
             return self._copy_cache_to(new, _AFFINITY_CACHES)
         if "nodes_by_anti_affinity" not in self.__dict__:  # it has not been computed yet

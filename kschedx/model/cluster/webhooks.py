@@ -83,7 +83,7 @@ def is_called_for(webhook: Webhook, pod: Pod, snapshot: Snapshot) -> bool | None
 
 def webhooks_of_service(key: str, pod: Pod, snapshot: Snapshot) -> list[ConfiguredWebhook]:
     """Return the webhooks that may refuse the new `pod` while the Service `key` does not answer."""
-    if not key:
+    if not key:  # it would match the webhooks that have a URL instead of a Service
         return []
     webhooks = []
     for entry in _webhooks_in(snapshot):

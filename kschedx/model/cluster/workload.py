@@ -172,6 +172,7 @@ def _current_causes(
     ended = []
     by_message = {cause.message: cause for cause in causes}
     for cause in by_message.values():
+        # A recorded refusal stays if it is unknown (None) whether it still applies.
         if (
             cause.report is None
             or refusal_still_applies(cause.report, item.namespace, snapshot) is not False
@@ -189,7 +190,7 @@ def _current_causes(
 
 def _remark_on_desired_pods(snapshot: Snapshot, workload: Workload) -> str:
     """Return a clause that explains a surprising number of desired pods; usually empty."""
-    if workload.update_state:
+    if workload.update_state:  # an Argo Rollout's unfinished update, such as "has been aborted"
         return f"its update {workload.update_state}"
     # A Deployment without replicas may only hold the template for an Argo Rollout.
     users = [] if workload.replicas else users_of_template(workload, snapshot)
@@ -356,6 +357,7 @@ def _is_credible(replayed: NotCreated, report: ReportedMessage, *, has_all_field
     whether the input has the whole workload.
     """
     if replayed.code != refusal_in(report).code:
+        # Another reason than the reported one may only come from a field that the input omits.
         is_invalid_in_both = replayed.code == "resources-invalid" and " is invalid" in report.text
         return has_all_fields or is_invalid_in_both
     if not isinstance(replayed, QuotaRefusal):

@@ -42,7 +42,7 @@ def controller_of(item: Object) -> str:
 
 def has_unseen_change(item: Object) -> bool:
     """Return whether the object's status is about an older generation than its spec."""
-    return 0 < seen_generation(item) < item.metadata.generation
+    return 0 < seen_generation(item) < item.metadata.generation  # 0 if the status states none
 
 
 def is_controller_behind(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> bool:
@@ -78,6 +78,7 @@ def _was_never_seen(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> bo
         events = events_of(snapshot, item)
         has_controller_event = any("controller" in event.component for event in events)
         return not item.desired_pods and not has_controller_event
+    # The generation is None for a kind that never reports one, so that its absence proves nothing.
     return item.observed_generation is not None and bool(item.replicas)
 
 
@@ -149,6 +150,7 @@ def why_not_replaced(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> s
 
 def _is_manifest(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> bool:
     """Return whether `item` is a workload from a file that was never applied to a cluster."""
+    # `as_stored` means that all objects come straight from an API server.
     return isinstance(item, Workload) and not (item.metadata.uid or pods or snapshot.as_stored)
 
 

@@ -144,7 +144,7 @@ KNOWN_ACTORS: Final[Mapping[str, tuple[KnownActor, ...]]] = {
     "attachment": (KnownActor(("driver.longhorn.io",), pods="^csi-attacher$"),),
     "network": (
         KnownActor(
-            ("",),
+            ("",),  # the empty prefix matches a need of any name
             "the network plugin",
             "antrea|aws-node(?!-termination)|azure-cn|calico|canal|cilium|anetd|flannel|kindnet"
             "|kube-ovn|kube-router|ovnkube|terway|weave-net|multus|^sdn$",

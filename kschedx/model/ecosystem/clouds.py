@@ -312,9 +312,8 @@ AUTO_SCALING_GROUP: Final = PoolKind(
     label="",
     resize=f"{_ASG_UPDATE} --desired-capacity {{size}}",
     maximum=f"{_ASG_UPDATE} --max-size {{maximum}}",
-    minimum=(
-        f"{_ASG_UPDATE} --min-size {{minimum}} --max-size {{maximum}}",
-    ),  # that raises the desired capacity
+    # A higher minimum also raises the desired capacity.
+    minimum=(f"{_ASG_UPDATE} --min-size {{minimum}} --max-size {{maximum}}",),
     with_maximum="--max-size {size}",
 )
 """An Auto Scaling group of EC2 that is not a managed node group of EKS."""

@@ -81,7 +81,8 @@ class OperatorAdditions(Record):
         """The fields that a snapshot must keep for these additions, each with what it holds."""
         paths: dict[str, Any] = dict.fromkeys((*self.unknown, *self.overriding), Scalar.PRESENCE)
         for helper in self.helpers:
-            # A field such as "thanos" is no flag, and is kept anyway with "thanos.resources".
+            # This substring test skips an empty `enabled_by`, and one such as "thanos", which is no
+            # flag and is kept anyway with "thanos.resources".
             if helper.enabled_by not in helper.replaced_by:
                 paths[helper.enabled_by] = Scalar.FLAG
             if helper.replaced_by:

@@ -518,7 +518,8 @@ def _search_phrases(message: str) -> tuple[Phrase, ...]:
     for meaning in Meaning:
         for template in PHRASES[meaning]:
             if "{}" not in template:
-                if template.lower() in (text_without_names if template.isalpha() else text):
+                is_one_word = template.isalpha()
+                if template.lower() in (text_without_names if is_one_word else text):
                     phrases.append(Phrase(meaning, template, ()))
             elif match := _pattern(template).search(message):
                 names = () if _REDACTED_NAME in match.groups() else match.groups()

@@ -190,7 +190,7 @@ ALIASES: Final = {
 def is_restricted_label(label: str) -> bool:
     """Return whether pods and NodePools must not use this label."""
     domain = label.rpartition("/")[0]
-    if label in well_known_labels(AWS):
+    if label in well_known_labels(AWS):  # these are allowed, even in a restricted domain
         return False
     return label == HOSTNAME or any(
         domain == reserved or domain.endswith(f".{reserved}") for reserved in RESTRICTED_DOMAINS

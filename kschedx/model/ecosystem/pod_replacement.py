@@ -279,6 +279,7 @@ parent's name.
 ROLE_LABELS: Final = frozenset(
     label
     for replacement in REPLACEMENTS.values()
+    # The tiers are wrapped in a role without a name, so that one loop reads both.
     for role in (*replacement.roles, Role("", replacement.tiers))
     for label in role.labels
 )

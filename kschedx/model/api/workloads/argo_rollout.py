@@ -403,7 +403,8 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
         if not self.template.spec.containers:
             yield "a template without containers"
         limits = (canary.max_surge, canary.max_unavailable)
-        if None not in limits and not any(map(int_or_percent, limits)):
+        both_are_set_to_zero = None not in limits and not any(map(int_or_percent, limits))
+        if both_are_set_to_zero:
             yield "maxSurge 0 together with maxUnavailable 0"
         preview_replicas = (strategy.blue_green or BlueGreenStrategy()).preview_replica_count or 0
         if min(*map(int_or_percent, limits), self.replicas, preview_replicas) < 0:
@@ -424,7 +425,7 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
         for number, step in enumerate(canary.steps, 1):
             if not 0 <= (step.set_weight or 0) <= canary.max_weight:
                 yield f"the weight of step {number}"
-            if step.pause is not None and (step.pause.seconds or 0) < 0:
+            if step.pause is not None and (step.pause.seconds or 0) < 0:  # negative or unparsable
                 yield f"the duration of step {number}"
 
     def validate(self) -> Iterator[InvalidField]:
@@ -454,7 +455,8 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
         action = "make the antiAffinity preferred instead of required"
         drawbacks = ["new pods may share a node with stable ones"]
         yield StrategyChange.of(action, drawbacks, (make_preferred,))
-        if self.is_rolling_out and not self.template_source:
+        has_own_template = not self.template_source  # otherwise a patch cannot add a pod label
+        if self.is_rolling_out and has_own_template:
             # An existing ReplicaSet keeps its rule, and only a new template gets another one.
             label_path = "/spec/template/metadata/labels/anti-affinity"
             yield StrategyChange.of(

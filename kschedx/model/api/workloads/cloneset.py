@@ -109,7 +109,7 @@ class CloneSet(Scalable, Rollable, frozen=True, kw_only=True):
         strategy = self.spec.update_strategy
         replicas = self.replicas
         surge = 0
-        if self.replaces_pods and not self.paused:
+        if self.replaces_pods and not self.paused:  # otherwise no update runs that could surge
             surge = scaled_value(strategy.max_surge, replicas, default=0, round_up=True)
         unavailable = scaled_value(
             strategy.max_unavailable,
@@ -138,7 +138,7 @@ class CloneSet(Scalable, Rollable, frozen=True, kw_only=True):
     def why_old_pods_stay(self, pod: Pod, running: int, available: int) -> str | None:
         """Return "" if `pod` is new and maxUnavailable lets no old pod stop for it; else None."""
         if not self.is_template_current_for(pod):
-            return None
+            return None  # the update does not wait for a pod of an old revision
         return super().why_old_pods_stay(pod, running, available)
 
     def with_limits(self, max_surge: int, max_unavailable: int) -> Self:

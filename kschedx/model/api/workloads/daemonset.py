@@ -114,6 +114,7 @@ class DaemonSet(Rollable, frozen=True, kw_only=True):
 
     def may_have_changed_since(self, pod: Pod) -> bool:
         """Return whether the pod template may have changed since this pod was created."""
+        # If the status counts every pod as updated, this pod has the current template too.
         updated = self.status.updated_number_scheduled
         all_updated = updated > 0 and updated == self.desired_pods
         return not all_updated and super().may_have_changed_since(pod)

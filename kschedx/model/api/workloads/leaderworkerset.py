@@ -45,6 +45,10 @@ EXCLUSIVE_TOPOLOGY: Final = f"{_PREFIX}exclusive-topology"
 SUBGROUP_EXCLUSIVE_TOPOLOGY: Final = f"{_PREFIX}subgroup-exclusive-topology"
 RECREATE_AFTER_START: Final = f"{_PREFIX}experimental-recreate-group-after-start"
 """The annotation that keeps a group from restarting while it is starting. Its value is ignored."""
+_LEADER: Final = 0
+"""The position of the leader in its group."""
+_WORKER: Final = 1
+"""The position of the first worker. It stands for all workers, as they share one template."""
 _SIZE_ANNOTATION: Final = f"{_PREFIX}size"
 _LEADER_PATH: Final = ("leaderWorkerTemplate", "leaderTemplate")
 _WORKER_PATH: Final = ("leaderWorkerTemplate", "workerTemplate")
@@ -122,7 +126,7 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
     def template_at(self, position: int) -> PodTemplate:
         """Return the template of the pod at this position of a group, where 0 is the leader."""
         group = self.spec.leader_worker_template
-        if position == 0 and group.leader_template is not None:
+        if position == _LEADER and group.leader_template is not None:
             template = group.leader_template
         else:
             template = group.worker_template
@@ -142,21 +146,21 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
         if metadata == default_metadata:
             metadata = default_metadata
         template = replace(template, metadata=metadata)
-        field = "leader_template" if position == 0 else "worker_template"
+        field = "leader_template" if position == _LEADER else "worker_template"
         group = replace(self.spec.leader_worker_template, **{field: template})
         return self._with_spec(leader_worker_template=group)
 
     @property
     def _selected_positions(self) -> tuple[int, ...]:
-        """The templates that changes apply to: 0 for the leader's, and 1 for the workers'.
+        """The positions whose templates a change applies to.
 
         The first is the main one, which `template` returns.
         """
         if self.spec.leader_worker_template.leader_template is None:
-            return (1,)
-        if self.for_leader is None:
-            return (1, 0) if self.group_size > 1 else (0, 1)
-        return (0,) if self.for_leader else (1,)
+            return (_WORKER,)  # the leader uses the workers' template too
+        if self.for_leader is None:  # both; the leader's is the main one if there are no workers
+            return (_WORKER, _LEADER) if self.group_size > 1 else (_LEADER, _WORKER)
+        return (_LEADER,) if self.for_leader else (_WORKER,)
 
     def for_pod(self, pod: Pod) -> Self:
         """Return a copy in which changes apply only to the template that this pod comes from."""
@@ -169,7 +173,7 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
 
     @property
     def template_path(self) -> tuple[str, ...]:
-        return _LEADER_PATH if self._selected_positions[0] == 0 else _WORKER_PATH
+        return _LEADER_PATH if self._selected_positions[0] == _LEADER else _WORKER_PATH
 
     @property
     def templates(self) -> tuple[PodTemplate, ...]:

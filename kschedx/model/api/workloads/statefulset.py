@@ -160,6 +160,8 @@ class StatefulSet(Scalable, Rollable, frozen=True, kw_only=True):
         if self.recreates:
             return 0
         pending_is_highest = pending_ordinal == self.first_ordinal + self.replicas - 1
+        # A rollout goes from the highest ordinal down. In these cases the Pending pod is dealt
+        # with before any other pod stops, so only one pod is missing at a time.
         if pending_is_highest or self.creates_pods_in_order:
             return self.replicas - 1
         # A Parallel StatefulSet restarts the pods above the Pending one without waiting for it.

@@ -365,8 +365,8 @@ class Workload(PodOwner, frozen=True, kw_only=True):
         """
         limits = self.replica_limits
         if limits is None or available > self.replicas - limits.max_unavailable:
-            return None
-        return ""
+            return None  # no limit applies, or more pods are available than the rollout must keep
+        return ""  # maxUnavailable is used up, and the caller words that reason
 
     def validate(self) -> Iterator[InvalidField]:
         """Yield the fields that the API server would reject. Defaults must be filled in already."""

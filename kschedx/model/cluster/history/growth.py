@@ -62,7 +62,10 @@ class ScalingHistory(Record, dict=True):
     snapshot: Snapshot
 
     def growth(self, since: str = "") -> ReplicaGrowth | None:
-        """Return the workload's last growth after the timestamp `since`; None if none is shown."""
+        """Return the workload's last growth after the timestamp `since`; None if none is shown.
+
+        Timestamps are compared as text, so the default "" is earlier than any time.
+        """
         if not self._may_have_grown:
             return None
         growth = self._growth_from_events(since) or self.growth_without_events
@@ -124,11 +127,14 @@ class ScalingHistory(Record, dict=True):
         # If there are scaling events, they already explain the last write of the replicas.
         written_at = None if self._scaling_steps else self._scaled_at
 
+        # Pods were created right after a write of the replicas, so that write is the growth. The
+        # recorded count is taken if the ages of the pods support it, and else the highest possible.
         if written_at and (counts := self._possible_counts_before(written_at)):
             if recorded is not None and (burst_at or recorded in counts):
                 return ReplicaGrowth(recorded, written_at)
             return ReplicaGrowth(counts[-1], written_at, is_count_certain=len(counts) == 1)
 
+        # No write dates the growth. Only a burst of pods beyond the recorded count can show it.
         if recorded is None or burst_at is None:
             return None
         if scaler_of(ObjectIdentity.of(self.workload), self.snapshot):

@@ -45,11 +45,11 @@ class WebhookEffect(Record):
             replace(example, mutation=_without_known_injectors(example.mutation))
             for example in alike
         ]
-        changed = [example for example in examples if example.mutation]
+        changed = [example for example in examples if example.mutation]  # false if it is empty
         opt_in = [webhook for webhook in webhooks if webhook.is_opt_in]
         most_are_changed = 2 * len(changed) > len(examples)
         if not changed or not (opt_in or most_are_changed):
-            return cls()
+            return cls()  # a webhook that sees all pods and changes only some is assumed to skip it
 
         first = changed[0]
         suspects = opt_in or webhooks
@@ -84,7 +84,7 @@ class WebhookEffect(Record):
                     return cls(doubt=_describe_doubt(opt_in, example))
         injectors = [webhook for webhook in opt_in if _is_named_like_injector(webhook)]
         if related or not injectors:
-            return cls()
+            return cls()  # the webhooks have changed no pod that they saw, or are no injectors
         return cls(doubt=f"no pod shows what {_name_webhooks(injectors)} would add to its pods")
 
     @classmethod

@@ -5,6 +5,9 @@ container istio-proxy that its template lacks, the workload's next pod is expect
 
 Controllers, the API server's own admission plugins and later updates change a pod as well. Those
 changes must not be carried over to a new pod, so much of this module filters them out.
+
+In a change, `written` is the template's value and `actual` is the pod's; None means unset. An
+object's generation is 1 until its spec changes, and 0 if the input omits it.
 """
 
 from collections.abc import Iterator, Sequence
@@ -187,7 +190,7 @@ def _has_template_of(workload: Workload, pod: Pod) -> bool:
     generation = workload.metadata.generation
     observed = workload.observed_generation
     if workload.runs_to_completion or generation == 1:
-        return True
+        return True  # a Job's template counts as immutable, and generation 1 was never changed
     if not isinstance(workload, Rollable):
         # A Deployment makes a new ReplicaSet for a new template. A bare ReplicaSet may be edited.
         is_controlled = workload.metadata.controller is not None
@@ -195,7 +198,7 @@ def _has_template_of(workload: Workload, pod: Pod) -> bool:
     if observed and observed < generation:  # the status is about an older spec
         return False
     _, update_revision = workload.revision_names
-    if update_revision:
+    if update_revision:  # the status names the newest revision, as a StatefulSet's does
         return workload.is_template_current_for(pod)
     is_rolled_out = not (workload.is_rolling_out or workload.has_pods_to_update or workload.paused)
     # A file that is written by hand has neither generation.
@@ -308,7 +311,7 @@ def _amounts_set_by_webhooks(
             if change.side == LIMITS and pod.metadata.uid:
                 yield change
         elif pod.metadata.generation <= 1 and not _is_former_default(change, pod, admission):
-            yield change
+            yield change  # with a higher generation, a resize may have set the amount
 
 
 def _is_former_default(change: ChangedAmount, pod: Pod, admission: Admission) -> bool:
@@ -322,7 +325,7 @@ def _is_former_default(change: ChangedAmount, pod: Pod, admission: Admission) ->
     write_times = [metadata.annotations.get(WRITTEN_AT, "") for metadata in older_ranges]
     ranges_are_unchanged = write_times and all(write_times) and max(write_times) <= created
     if change.written is not None or ranges_are_unchanged:
-        return False
+        return False  # a default only fills a gap, and the present defaults were ruled out before
     defaults = getattr(admission.default_resources(pod.namespace), change.side)
     # LimitRanger notes in an annotation of the pod which "request" or "limit" it has set.
     singular_side = change.side[:-1]

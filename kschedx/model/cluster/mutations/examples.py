@@ -5,7 +5,9 @@ of the same workload. Next comes a "neighbour": the most similar other workload 
 Last come the pods in other namespaces that the same webhooks have seen.
 
 A "mutator" is a mutating webhook or a MutatingAdmissionPolicy. A "switch" is a label or annotation
-that turns a sidecar injector on or off, such as `example.com/inject: "true"`.
+that turns a sidecar injector on or off, such as `example.com/inject: "true"`. A webhook is
+"opt-in" if it only sees namespaces or pods with a certain label. Timestamps are compared as text,
+so an empty `since` accepts pods of any age.
 """
 
 from collections import defaultdict
@@ -108,10 +110,8 @@ class Examples:
 
         Return "" if there is no such doubt. The parameters are those of `for_pod`.
         """
-        if (
-            REAL_POD_ANNOTATION in pod.metadata.annotations
-        ):  # a server-side dry run has shown the real pod
-            return ""
+        if REAL_POD_ANNOTATION in pod.metadata.annotations:
+            return ""  # a server-side dry run has shown the real pod
         local_examples = self._local_examples(pod, workload)
         has_no_pods = not (local_examples or (workload and self.has_pods(workload)))
         if has_no_pods and not self.snapshot.read(MutatingWebhookConfiguration):
@@ -199,7 +199,8 @@ class Examples:
         newest_mutator_at = max(
             (created for _, created in mutators_of(pod, self.snapshot)), default=""
         )
-        if "" < (example.pod.metadata.creation_timestamp or "") < newest_mutator_at:
+        created = example.pod.metadata.creation_timestamp
+        if created and created < newest_mutator_at:
             return [example, *self._neighbours(pod, newest_mutator_at)]
         return [example]
 

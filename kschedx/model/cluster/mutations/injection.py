@@ -115,6 +115,8 @@ def changed_injections(
         seen_containers = example.injected_by(injector) if example else ()
         if not (now.is_on or seen_containers) or _is_in_template(injector, pod.spec):
             continue
+        # The settings that the existing pods were made with. Without an example, a workload that
+        # has pods is assumed to be unchanged, and a new one had no settings.
         before = now if workload and examples.has_pods(workload) else _Settings()
         if example:
             before = _settings_of_example(example, injector, workload, examples.snapshot)
@@ -122,16 +124,16 @@ def changed_injections(
         if not seen_containers:
             # The injector is on, but no example has its containers. Assume that the examples are
             # older than the switch, unless it was on before and may have no effect here.
-            may_be_ineffective = examples.snapshot.lacks_switches or not examples.may_be_installed(
-                injector
-            )
+            # An older snapshot `lacks_switches`, so it may hide one that turns the injector off.
+            lacks_switches = examples.snapshot.lacks_switches
+            may_be_ineffective = lacks_switches or not examples.may_be_installed(injector)
             if not (before.is_on and may_be_ineffective):
                 yield (
                     injector,
                     _predict_injection(injector, now, examples.example_with_defaults(injector)),
                 )
         elif not now.is_on and now.is_on != before.is_on:
-            yield injector, None
+            yield injector, None  # a switch now turns it off, or its switch was removed
         elif (now.overrides, now.left_out) != (before.overrides, before.left_out):
             example_has_defaults = not (before.overrides or before.left_out)
             default_example = (

@@ -92,6 +92,8 @@ class ChangedField(NamedTuple):
     @property
     def is_forced(self) -> bool:
         """Whether admission has replaced a value of the author, and not only filled in a gap."""
+        # `DEFAULT_NAME` is the default scheduler's, which the API server fills in. A webhook may
+        # only have extended the node affinity, so a change of that never counts as forced.
         return self.name != NODE_TERMS and self.written not in (None, "", DEFAULT_NAME)
 
 
@@ -274,7 +276,7 @@ def _changed_amounts(written: PodSpec, actual: PodSpec) -> Iterable[ChangedAmoun
     stated = {container.name: container.resources for container in containers_of(written)}
     for container in containers_of(actual):
         if stated.get(container.name, container.resources) == container.resources:
-            continue
+            continue  # the container is unchanged, or injected
         for side in (REQUESTS, LIMITS):
             old = getattr(stated[container.name], side)
             new = getattr(container.resources, side)
@@ -392,7 +394,7 @@ def without_label_keys(spec: PodSpec) -> PodSpec:
         replace(rule, label_selector=_without_keys(rule.label_selector, rule.match_label_keys))
         for rule in lists["spread"]
     )
-    return _with_lists(spec, lists, {})
+    return _with_lists(spec, kept=lists, new={})
 
 
 def _term_as_written(term: PodAffinityTerm) -> PodAffinityTerm:

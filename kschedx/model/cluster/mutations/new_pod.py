@@ -6,7 +6,8 @@ VerticalPodAutoscaler, a server-side dry run, the workload's newest pod, a simil
 namespace, other namespaces that the same webhooks select, and the table of well-known injectors.
 
 An existing pod that serves as evidence is an `Example`. Each predicted change is recorded on the
-new pod as an `Addition`, which `additions_of` returns.
+new pod as an `Addition`, which `additions_of` returns. `REAL_POD_ANNOTATION` marks a pod for which
+a server-side dry run has shown what admission does.
 """
 
 from collections.abc import Iterator, Mapping
@@ -78,6 +79,7 @@ def admit_pod(pod: Pod, admission: Admission, uid: str) -> Pod:
     elif workload is not None and REAL_POD_ANNOTATION not in pod.metadata.annotations:
         stored, changes = _with_refused_amounts(stored, workload, admission)
         additions += changes
+    # A copy of an earlier simulated pod may have an outdated list, which is overwritten.
     if additions or ADDITIONS_ANNOTATION in stored.metadata.annotations:
         stored = with_annotation(stored, ADDITIONS_ANNOTATION, tuple(additions))
     return replace(stored, metadata=replace(stored.metadata, uid=uid))
@@ -100,9 +102,9 @@ def next_pod_of(item: Object, admission: Admission, template: PodTemplate | None
     """
     if isinstance(item, Pod):
         if item.metadata.uid:  # the pod comes from a cluster, so webhooks have seen it
-            return admit_copy(item, admission, "new")
-        return admit_pod(item, admission, "new")
-    return admit_pod(_pod_from_template(item, template or template_of(item)), admission, "new")
+            return admit_copy(item, admission, uid="new")
+        return admit_pod(item, admission, uid="new")
+    return admit_pod(_pod_from_template(item, template or template_of(item)), admission, uid="new")
 
 
 def replacement_of(pod: Pod, snapshot: Snapshot) -> Pod:
@@ -110,14 +112,14 @@ def replacement_of(pod: Pod, snapshot: Snapshot) -> Pod:
     copy = pod.as_replacement()
     template = template_made_from(pod, snapshot.as_read or snapshot)
     if template is None or additions_of(pod):
-        return copy
+        return copy  # there is nothing to start from, or the pod is a prediction already
     # Start again from the template's containers, since admission may now add something else.
     spec = replace(
         without_label_keys(copy.spec),
         containers=template.spec.containers,
         init_containers=template.spec.init_containers,
     )
-    new = admit_pod(replace(copy, spec=spec), Admission(snapshot, Release()), "")
+    new = admit_pod(replace(copy, spec=spec), Admission(snapshot, Release()), uid="")
     return new if additions_of(new) else copy
 
 
@@ -190,7 +192,10 @@ def _expected_mutations(
     examples: Examples,
     snapshot: Snapshot,
 ) -> Iterator[SourcedMutation]:
-    """Yield the mutations that a new pod is expected to get. Where they differ, the first wins."""
+    """Yield the mutations that a new pod is expected to get, in the order to apply them.
+
+    Where they differ, the first wins, unless a later one enforces its value.
+    """
     if selector_mutation := _namespace_node_selector(pod, snapshot):
         yield selector_mutation
     # Where the pod asks something else of an injector, the examples' sidecars do not count.
@@ -314,7 +319,7 @@ def _reported_amounts(workload: Workload, since: str, snapshot: Snapshot) -> Sid
     The refusal is in a condition or an event. Events before the timestamp `since` do not count.
     """
     messages = [each.message for each in workload.conditions if each.type == "ReplicaFailure"]
-    if not workload.reports_refused_pods:
+    if not workload.reports_refused_pods:  # this kind has no such condition, but only events
         event = latest_event(snapshot, workload, FAILED_CREATE)
         if event is not None and event.seen_at >= since:
             messages.append(event.text)

@@ -115,6 +115,7 @@ def _was_on_before_newest_pod(
     example = workload and examples_in(snapshot).of_workload(workload)
     pod_created = example.pod.metadata.creation_timestamp if example else None
     autoscaler_created = original.metadata.creation_timestamp or ""
+    # Timestamps are compared as text. If either is unknown, and so empty, the result is False.
     return not original.is_off and "" < autoscaler_created < (pod_created or "")
 
 
@@ -192,6 +193,8 @@ def _recommended_targets(
         for resource in filter(new_policy.controls, recommendation.target):
             target = amounts[resource]
             old_min, old_max = old_policy.bounds(resource)
+            # The target sits on an old bound, and the new policy allows a value beyond it. A bound
+            # of 0 is not set, and `capped(resource, 0)` is the lowest value that is allowed.
             may_fall = 0 < target == old_min and new_policy.capped(resource, 0) < target
             may_rise = 0 < target == old_max and new_policy.capped(resource, target + 1) > target
             if (may_fall or may_rise) and resource in recommendation.uncapped_target:

@@ -60,9 +60,11 @@ def with_additions(spec: JsonObject, place: ResourcePart, labels: Mapping[str, s
     for helper in additions.helpers:
         # `enabled_by` may be a flag, or any field that turns the helper on by being there.
         is_on = not helper.enabled_by or place.value(helper.enabled_by, default=False) is not False
-        if is_on and helper.part in ("", place.field):
+        if is_on and helper.part in ("", place.field):  # an empty part means every set of pods
             spec[helper.group] = _with_helper(spec[helper.group], helper, place)
     annotations = place.resource.metadata.annotations
+    # `spreads_by` and `avoids_by` are the pod labels that the operator's default spread and default
+    # anti-affinity select. Each is empty if the operator adds no such rule.
     if (key := additions.spreads_by) and annotations.get(NO_DEFAULT_SPREAD) != "true":
         rule = {"maxSkew": 1, "topologyKey": ZONE, "whenUnsatisfiable": "ScheduleAnyway"}
         rule["labelSelector"] = {"matchLabels": {key: labels[key]}}
@@ -127,6 +129,7 @@ def _with_helper(
 def unknown_additions(place: ResourcePart, spec: JsonObject) -> Iterator[str]:
     """Yield the resource's fields that make the operator add something which is not modelled."""
     yield from (path for path in place.additions.unknown if place.value(path) is not None)
+    # Additions are modelled only for the kinds that were compared with the real operator.
     if spec.get(HOST_NETWORK) and place.is_compared:
         yield HOST_NETWORK  # the container ports that the operator adds become host ports
 

@@ -55,7 +55,7 @@ class ResourceField(Record):
         """The field's value in the resource; None if it is absent."""
         value = self.resource.spec
         for step in self.path:
-            if isinstance(step, Where):
+            if isinstance(step, Where):  # selects the item of a list by a field, such as its name
                 items = value if isinstance(value, list) else ()
                 key = step.path[0]
                 # An item without a name matches too: an operator names such a container itself.
@@ -164,7 +164,7 @@ def places_of(resource: CustomResource) -> Iterator[ResourcePart]:
     """Yield one part for each set of pods that a resource describes."""
     rules = ResourcePart(resource).rules
     for part in resource.owner_kind.parts or ("",):
-        if not part:
+        if not part:  # the kind has only one set of pods, which the spec itself describes
             yield ResourcePart(resource)
         elif part != rules.shared_part:  # a shared part has settings, but no pods
             is_absent = part in rules.optional and resource.value(part) is None

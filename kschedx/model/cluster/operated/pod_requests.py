@@ -89,7 +89,7 @@ def invalid_fields(place: ResourcePart) -> Iterator[ResourceField]:
         if text and not valid:
             yield from place.fields(path)
     for path, allowed in rules.choices.items():
-        if place.value(path, allowed[0]) not in allowed:
+        if place.value(path, allowed[0]) not in allowed:  # an absent field passes
             yield from place.fields(path)
     if rules.needs_a_replica and place.setting(REPLICAS) == 0:
         yield from place.fields(place.path_of(REPLICAS))
@@ -107,7 +107,7 @@ def raised_limits(requests: Mapping[str, Any], limits: Mapping[str, Any]) -> dic
 def refused_request(place: ResourcePart) -> InvalidField | None:
     """Return the request that the operator's webhook refuses; None if no refusal is known."""
     if any((*place.resource.unreadable_paths(), *invalid_fields(place))):
-        return None
+        return None  # the amounts cannot be compared while some value is invalid
     path = f"{place.resource.owner_kind.path_of(RESOURCES)}.requests"
     resources = place.setting(RESOURCES, {})
     requests = resources.get("requests", {})
@@ -128,7 +128,7 @@ def memory_refusal(place: ResourcePart, cuts: Mapping[str, int] | None = None) -
     CloudNativePG refuses a request below PostgreSQL's `shared_buffers`, unless huge pages cover
     that size. `cuts` has lowered requests, by resource, to test in place of the stated ones.
     """
-    path = place.rules.memory_floor
+    path = place.rules.memory_floor  # the field with the least size; empty for most kinds
     stated = place.setting(RESOURCES, {})
     size = _POSTGRES_SIZE.fullmatch(str(place.value(path, "")))
     if size is None:

@@ -8,6 +8,9 @@ not fit, the real ones do not either.
 A `place` is the part of the resource that describes one set, and `place.rules` says how the
 operator reads it. A "setting" is one aspect of the pods, such as "tolerations" or "replicas". Pod
 specs are plain dicts here, as in JSON.
+
+Most attributes of the rules, such as `at_most`, are paths of fields in the resource. A path is
+empty if the kind has no such field, and `place.value` then returns its default.
 """
 
 import re
@@ -75,6 +78,7 @@ class PodSet(Record):
     @property
     def role(self) -> str:
         """The word that tells these pods from the resource's others, such as "mon"."""
+        # `tied_to` is set if disks or selected nodes, and not the scheduler, decide where they run.
         return self.place.rules.container if self.place.rules.tied_to else self.place.name
 
     @property
@@ -130,9 +134,9 @@ class PodSet(Record):
     def contains_pod(self, name: str, labels: Mapping[str, str]) -> bool:
         """Return whether the resource's pod with this name and these labels belongs to this set."""
         rules = self.place.rules
-        if rules.other_label in labels:
+        if rules.other_label in labels:  # only the pods of another set have this label
             return False
-        if rules.part_label in labels:
+        if rules.part_label in labels:  # its value tells the sets apart
             return labels[rules.part_label] == self.labels[rules.part_label]
         has_several_sets = rules.part_label or "{part}" in rules.prefix
         return not has_several_sets or name.rpartition("-")[0] == self.prefix
@@ -157,6 +161,7 @@ class PodSet(Record):
             if setting == REPLICAS:
                 yield from self._deciding_minimums(place)
             yield from place.fields(place.path_of(setting), rest)
+            # A place with `paths` of its own lacks the kind's usual fields for single amounts.
             if setting == RESOURCES and place.paths is None:
                 yield from _amount_fields(place, rest)
         if setting in (NODE_AFFINITY, SPREAD):
@@ -247,7 +252,8 @@ def pod_set(
     names = {"name": resource.name, "part": place.name, "whole": whole_name}
     labels = {key: value.format(**names) for key, value in rules.labels.items()}
 
-    # Find the other places from which this one inherits.
+    # Find the other places from which this one inherits: the parent, unless the field
+    # `own_template` is set, or else a shared part, unless the flag `unshared_by` is set.
     parents = [ResourcePart(whole)] if whole is not None and whole.kind != resource.kind else []
     inherited = parents if place.value(rules.own_template) is None else []
     if rules.shared_part and not place.value(rules.unshared_by):
@@ -262,6 +268,7 @@ def pod_set(
     embedded = place.setting(POD_SPEC, {}) | {name: value for name, value in copied if value}
     spec = with_placement_of(sources, {} if rules.pod_spec_overrides else embedded)
     resources = stated_resources(place, (*parents, *defaults))
+    # For some kinds, even `resources: {}` turns the operator's defaults off.
     if rules.empty_resources_count and place.setting(RESOURCES) is not None:
         rules = replace(rules, default_resources={})
     spec = _with_resources(spec, rules, resources)

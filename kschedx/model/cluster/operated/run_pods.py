@@ -77,7 +77,8 @@ def _reached_stages(workflow: ResourcePart) -> Stages:
     """Follow the calls between a Workflow's templates, and yield a stage for each pod."""
     templates = {place.name: place for place in places_of(workflow.resource)}
     starts = filter(None, map(workflow.below, ("entrypoint", "onExit")))
-    # Each call is (template, calling template, whether the call depends on a condition).
+    # Each call is (template, calling template, whether the call depends on a condition). The first
+    # calls have no caller, and no condition.
     calls: deque[tuple[str, str, bool]] = deque((name, "", False) for name in starts)
     seen: set[tuple[str, str]] = set()
     while calls:
@@ -130,7 +131,7 @@ def _template_stage(
 ) -> RunStage | str:
     """Return the stage for the pod of a template, or a clause on why it cannot be derived."""
     name = f"template {place.name}"
-    pods = pod_set(place, place.resource.name, None)
+    pods = pod_set(place, place.resource.name, whole=None)
     inherited = (workflow,) if caller is None else (caller, workflow)
 
     # Placement rules are not merged. Each comes whole from the template, or else from the calling
@@ -190,7 +191,7 @@ def _train_job_stages(resource: CustomResource) -> Stages:
         for patch in places_in(resource, part):
             if any(job.below("name") == _TRAINER_JOB for job in _patched_jobs(patch)):
                 patches.append(patch)
-    pods = pod_set(place, resource.name, None, patches)
+    pods = pod_set(place, resource.name, whole=None, patches=patches)
     (main,) = pods.spec[CONTAINERS]
     # At best, the runtime tolerates every taint, and gives the pods a top priority.
     best_spec = {
@@ -225,7 +226,7 @@ def stage_of_machine_without_requests(sets: Sequence[PodSet]) -> RunStage | None
             continue
         place = pods.place
         requests = default_machine_requests(place)
-        if requests and not stated_resources(place, ()):
+        if requests and not stated_resources(place, defaults=()):
             main = {"name": place.rules.container, RESOURCES: {"requests": requests}}
             with_requests = replace(pods, spec={**pods.spec, CONTAINERS: [main]})
             doubt = "KubeVirt's cpuAllocationRatio and memoryOvercommit may not be the defaults"
