@@ -3,7 +3,8 @@
 Each generator of the set gives sets of parameters, such as one for each folder that matches
 `apps/*`. Each set of parameters is filled into the template, and gives one Application. With
 `goTemplate: true`, parameters are nested and written as `{{ .path.basename }}`. Without it, they
-have flat names and are written as `{{ path.basename }}`.
+have flat names and are written as `{{ path.basename }}`. OutOfReachError means that kschedx cannot
+know the Applications, and RenderError that Argo CD would fail too.
 
 Upstream: argoproj/argo-cd applicationset/generators (list.go, git.go, matrix.go) and
 applicationset/utils/utils.go.
@@ -114,6 +115,7 @@ class Expansion:
         elif "matrix" in generator:
             yield from self._matrix_parameters(generator)
         else:
+            # A set with another kind of generator is rejected earlier, by its unknown field.
             raise OutOfReachError("a generator is empty, so that something else must fill it in")
 
     def _element_parameters(self, element: Parameters) -> Parameters:
@@ -163,7 +165,7 @@ class Expansion:
         tree = repository_at(url, revision, parent_folder(fixed_prefix.lstrip("/")), self._context)
         search = _matching_folders if key == "directories" else _matching_files
         for path in _select_paths(entries, lambda pattern: search(tree, pattern)):
-            file = tree.file(path)
+            file = tree.file(path)  # None for a folder
             prefix = text_at(settings, "pathParamPrefix")
             path_parameters = self._path_parameters(path, prefix, is_file=bool(file))
             # A folder gives one Application, which has only the parameters of its path.

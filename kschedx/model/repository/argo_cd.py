@@ -149,6 +149,7 @@ def _builds_of_sources(item: Item, place: Source, context: Context) -> list[Buil
             name = name._replace(name=f"{name.name}, source {index + 1}")
         field = ("spec", "sources", index) if listed_sources else ("spec", "source")
         folder = source_path(text_at(spec, "path"))
+        # With `chart`, the URL names a Helm repository, so there is no git repository to look up.
         tree = context.tree if spec.get("chart") else _repository_of_source(spec, folder, context)
         builds.append(
             _build_of_source(
@@ -236,6 +237,7 @@ def _build_of_source(source: _ApplicationSource, context: Context) -> Build:
         raise OutOfReachError("a plugin of Argo CD is not run")
     stated_tool = _stated_tool(source.spec)
     path_and_content = kustomization_in(tree, folder)
+    # If the source states no tool, the files decide: a kustomization first, then a chart.
     if path_and_content and stated_tool in ("", "kustomize"):
         _, kustomization = path_and_content
         return _kustomize_build(source, kustomization, context)
@@ -400,7 +402,7 @@ def _files_of_entry(source: _ApplicationSource, path: str, context: Context) -> 
             return []
         raise OutOfReachError("files of values within a remote chart are not read")
     path = join_in_tree(folder, source.expand_variables(path).lstrip("/"))
-    if UNKNOWN_VALUE in path:
+    if UNKNOWN_VALUE in path:  # the placeholder for a variable that only the sync knows
         raise OutOfReachError(UNKNOWN_VARIABLE)
     files = list(filter(None, map(tree.file, _expand_glob(tree, path))))
     if not files and not value_at(source.spec, "helm.ignoreMissingValueFiles"):
@@ -435,6 +437,7 @@ def _directory_build(source: _ApplicationSource) -> Build:
     exclude = text_at(options, "exclude")
     files = {}
     gaps = []
+    # The function tells `files_below` whether to enter a hidden folder.
     for path in source.tree.files_below(folder, lambda _: recurses):
         relative = relpath(path, folder)
         file = source.tree.file(path)

@@ -185,6 +185,8 @@ class Build(Record, dict=True, kw_only=True):
             metadata["namespace"] = self.namespace
         annotations = dict(self.annotations)
         if self.sync_options:
+            # Merge the Application's options into the object's own. INHERITED records those that
+            # come only from the Application.
             stated = str(mapping_or_empty(metadata.get("annotations")).get(SYNC_OPTIONS) or "")
             overridden = tuple(prefix for prefix in _OVERRIDABLE_SYNC_OPTIONS if prefix in stated)
             inherited = [
@@ -328,7 +330,10 @@ class PlainFiles(Build, dict=True, kw_only=True):
 
     @cached_property
     def used(self) -> frozenset[str]:
-        """All its files, except those that have objects of Flux or Argo CD but are not YAML."""
+        """All its files, except those that have objects of Flux or Argo CD but are not YAML.
+
+        The builds in such a file cannot be read, so the file still needs a check of its own.
+        """
         files = (file for file in self.files.values() if file.origin)
         return frozenset(
             file.origin for file in files if not declares_builds(file.content) or _is_yaml(file)

@@ -4,6 +4,10 @@
 of a file of values that nothing refers to. This module takes the changed files that may be
 deployed, and removes those that a *build* (a run of kustomize or Helm, or a set of plain manifests)
 accounts for. The rest are reported as not checked.
+
+A build's `origins` are the files of the repository that it reads, and `used` are those of them that
+it is known to deploy. A *root* is a kustomization, chart or folder that nothing else includes. It
+is rendered as it is now (`new`), and as it was at --base-ref (`old`).
 """
 
 from collections.abc import Iterator, Sequence
@@ -112,6 +116,7 @@ def _failed_parents(rendering: Rendering) -> Iterator[Name]:
         error = rendering.outputs.get(name, BuildOutput()).error
         if isinstance(build, UnrenderableBuild):
             error = build.error
+        # A build that the user has excluded has not failed.
         if error is None or isinstance(error, ExcludedError):
             continue
         if any(declares_builds(file.content) for file in build.files.values()):
@@ -127,6 +132,7 @@ def _files_covered_by(
     changed_inputs = changed.intersection(build.origins)
     if not changed_inputs or output.error:
         return changed_inputs
+    # No deploy tool changes these files, so `check` reads each manifest among them directly.
     if isinstance(build, PlainFiles) and build.is_as_written:
         return {file.origin for file in build.files.values() if is_manifest(file.content)}
     covered = {

@@ -124,6 +124,7 @@ def _stub_chart_file(chart: RemoteChart) -> File:
 
 def remote_chart(chart: RemoteChart) -> Chart:
     """Return a chart that is downloaded when it is rendered."""
+    # It is an empty chart with one missing dependency, which is unpacked into the top folder.
     return Chart(missing=(Dependency(ROOT, chart),))
 
 
@@ -156,6 +157,7 @@ def local_chart(tree: Tree, folder: str, depth: int = 0) -> Chart:
         files |= {join_in_tree(subfolder, path): file for path, file in subchart.files.items()}
         for nested in subchart.missing:
             missing.append(Dependency(join_in_tree(subfolder, nested.folder), nested.chart))
+        # Without file://, a sibling folder stands in for the download, which the user should know.
         if not repository.startswith("file://"):
             notes.append(f"the dependency {name} is taken from {local_folder}")
     return Chart(files, tuple(missing), tuple(notes))

@@ -5,6 +5,10 @@ One repository often describes several clusters, as with `overlays/prod` and `ov
 of plain manifests. A *root* is a kustomization, a chart or a set of plain files that nothing else
 includes. `RenderedRoot` has the builds of one root, both now (`new`) and in the *base*, the commit
 of --base-ref (`old`).
+
+The `kind` in a build's name is that of the object that declares it, such as Flux's "Kustomization",
+and `declarations` has that object. Without one, the kind is a constant such as `KUSTOMIZATION` (a
+folder with a kustomization.yaml) or `FOLDER` (plain manifests), and the name is a path.
 """
 
 from __future__ import annotations
@@ -79,10 +83,12 @@ def _build_prunes(old: Rendering, new: Rendering, name: Name) -> bool | None:
         is_of_flux = name.kind == "Kustomization"
         return prunes_when_removed(old.declarations[name].item) if is_of_flux else before
     after = new.builds[name].prunes
-    # If the change also alters the setting, the tool may sync the objects with either value.
+    # If the change also alters the setting, the tool may sync the objects with either value. So a
+    # build that has pruned until now counts as pruning, even if the change turns that off.
     if before or before == after:
         return before
-    # Argo CD goes on tracking an object that it has not pruned, so its next sync deletes it.
+    # The setting changes, and was off or unknown. If it is now on, Argo CD's next sync deletes the
+    # objects, since it goes on tracking what it has not pruned. Any other case is unknown.
     return True if after and name.kind == "Application" else None
 
 
@@ -254,7 +260,8 @@ def _exclusive_contents(repository: Repository, rendered: RenderedRoot) -> set[N
     for name, build in new.builds.items():
         if name.kind != FOLDER:
             items = new.outputs.get(name, BuildOutput()).items
-            contents.update(item.name for item in items if "template" in item.spec)
+            workloads = (item for item in items if "template" in item.spec)
+            contents.update(item.name for item in workloads)
         # Overlays of one base may rename its workloads, so their files are compared too. That is
         # not done for an overlay that the user has named.
         is_discovered = name.kind == KUSTOMIZATION and name.name not in repository.named_paths

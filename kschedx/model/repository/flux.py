@@ -62,6 +62,7 @@ def builds_of_kustomization(item: Item, source: Source, context: Context) -> lis
     downloads = context.tools.downloads
     server = context.tools.server
     build = KustomizeCollector(downloads, server).build(tree, path, content, item.name, source)
+    # `refusal` is an error found while the files were collected, such as a missing resource.
     if isinstance(build.refusal, RenderError) and isinstance(tree, IgnoringTree):
         # A file may be in git, but be left out of Flux's artifact. If the build fares differently
         # with all files, tell the user that this is the cause.
@@ -125,6 +126,7 @@ def prunes_when_removed(item: Item) -> bool:
     # With one of the options of `FLUX.keep`, the Kustomization itself is not pruned.
     if item.spec.get("suspend") or any(option.is_in(metadata) for option in FLUX.keep):
         return False
+    # MirrorPrune follows `spec.prune`, Orphan keeps the objects, and any other policy deletes them.
     policy = text_at(item.spec, "deletionPolicy") or "MirrorPrune"
     return bool(item.spec.get("prune")) if policy == "MirrorPrune" else policy != "Orphan"
 
@@ -194,6 +196,7 @@ def _variables(item: Item, context: Context) -> Variables | None:
     for reference in mappings_in_list(post_build.get("substituteFrom")):
         provider = context.find(referenced_name(item, reference))
         if provider is None:
+            # The repository lacks the object. If it may exist in the cluster, it has unknown names.
             is_complete &= is_taken_as_absent(reference, context)
         elif provider.name.kind == "Secret" or "sops" in provider.value:
             values |= dict.fromkeys(data_entries_of(provider))

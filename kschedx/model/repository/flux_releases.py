@@ -200,7 +200,7 @@ def _chart_of_release(item: Item, context: Context) -> tuple[Chart, list[File]]:
         # An OCI tag cannot have a "+", so Helm stores the one in a version as "_".
         version = text_at(spec, "ref.semver") or text_at(spec, "ref.tag").replace("_", "+")
         return remote_chart(RemoteChart(repository, chart_name, version)), []
-    return _chart_from_spec(chart_source, spec, context)
+    return _chart_from_spec(chart_source, spec, context)  # the remaining kind is HelmChart
 
 
 def _chart_from_spec(
@@ -215,7 +215,8 @@ def _chart_from_spec(
     paths = strings_in(spec.get("valuesFiles"))
     if source_ref.get("kind") == "HelmRepository":
         url = text_at(find_source(referenced_name(owner, source_ref), context).spec, "url")
-        if paths not in ([], ["values.yaml"]):
+        uses_only_defaults = paths in ([], ["values.yaml"])
+        if not uses_only_defaults:
             raise OutOfReachError("files of values within a remote chart are not read")
         return remote_chart(RemoteChart(url, chart, text_at(spec, "version"))), []
     tree = source_tree(owner, source_ref, source_path(chart), context)
@@ -240,7 +241,7 @@ def _values_from(item: Item, context: Context) -> tuple[list[File], list[str], f
             options[path] = f"--set-string={path}={UNKNOWN_VALUE}"
             continue
         text = _values_text(item, reference, context)
-        if text is None:
+        if text is None:  # an optional entry that is absent
             continue
         if path:
             options[path] = _set_option(path, text, is_literal=bool(reference.get("literal")))

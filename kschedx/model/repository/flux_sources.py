@@ -141,6 +141,7 @@ def source_tree(item: Item, reference: Mapping[str, Any], path: str, context: Co
     if name.kind != "GitRepository":
         raise OutOfReachError("a source that is no GitRepository is not read")
     is_flux_system = name.name == FLUX_SYSTEM_SOURCE
+    # Only flux-system may be undefined in the repository. Its spec is then empty.
     spec = {} if is_flux_system and not context.find(name) else find_source(name, context).spec
     # Whatever its URL, flux-system is taken for this repository if the path exists here.
     if not spec or (is_flux_system and context.tree.is_folder(path)):
@@ -180,7 +181,7 @@ def _generated_artifact(generator: Item, name: Name, context: Context) -> Tree:
         alias, _, pattern = text_at(rule, "from").removeprefix("@").partition("/")
         if rule.get("strategy", "Overwrite") != "Overwrite" or alias not in sources:
             raise OutOfReachError("an artifact that merges or extracts files is not built")
-        if sources[alias].get("kind") == name.kind:
+        if sources[alias].get("kind") == name.kind:  # the source is an ExternalArtifact too
             raise OutOfReachError("an artifact that is made of another one is not built")
         tree = source_tree(generator, sources[alias], ROOT, context)
         destination = text_at(rule, "to").removeprefix("@artifact/")

@@ -79,6 +79,7 @@ class Commit(ListedTree):
             content = self._read_if_unchanged(path, blob)
             if content is None:
                 content = self._read_blob(path, blob)
+            # A file's origin is its path in the user's repository, so a downloaded one has none.
             self._files[path] = File(content, path if self._work_tree else "")
         return self._files[path]
 
@@ -131,7 +132,7 @@ class Commit(ListedTree):
         try:
             return git(self._folder, "cat-file", "blob", blob)
         except RenderError as error:
-            if self._work_tree is None:
+            if self._work_tree is None:  # a downloaded repository, and not the base
                 raise
             raise KschedxError(
                 "incomplete-base",

@@ -4,6 +4,9 @@ The user's helm runs on a temporary copy of the chart, normally without a cluste
 rendered twice if its output can depend on something that kschedx cannot know: a random value, or a
 secret for which `UNKNOWN_VALUE` stands in. Comparing both outputs shows which fields depend on it.
 OutOfReachError means that the output cannot be known, and RenderError that helm fails.
+
+A file's `origin` is its path in the user's repository. It is empty for a file that is downloaded,
+unpacked or generated, which the user cannot edit.
 """
 
 from __future__ import annotations
@@ -157,7 +160,7 @@ class HelmBuild(Build, dict=True, kw_only=True):
         return merge_values(layers)
 
     def render(self, downloads: Downloads) -> list[Item]:
-        if "${" in self.release + self.namespace:
+        if "${" in self.release + self.namespace:  # a variable that was not substituted
             raise OutOfReachError(UNKNOWN_VARIABLE)
         if not _RELEASE_NAME.fullmatch(self.release):
             raise RenderError("its release name is not valid")
@@ -219,7 +222,7 @@ class HelmBuild(Build, dict=True, kw_only=True):
         items = self._render_once(chart)
         if any(_RANDOM_FUNCTION.search(file.content) for file in chart.values()):
             again = self._render_once(chart)
-            if len(again) == len(items):
+            if len(again) == len(items):  # otherwise the objects cannot be compared in pairs
                 items = [
                     replace(first, value=with_placeholders(first.value, second.value))
                     for first, second in zip(items, again, strict=True)

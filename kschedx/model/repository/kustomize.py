@@ -90,6 +90,7 @@ class KustomizeBuild(Build, dict=True, kw_only=True):
     def used(self) -> frozenset[str]:
         # A kustomization or chart that is only read as data still needs a check of its own. So the
         # files that mark one count only through `included` and through the charts' own `used`.
+        # `tool_for` is true for such a file, which is a kustomization.yaml or Chart.yaml, say.
         chart_files = {path for chart in self.charts.values() for path in chart.origins}
         others = (path for path in self.origins if not tool_for(path) and path not in chart_files)
         return self.included.union(others, *(chart.used for chart in self.charts.values()))
@@ -133,6 +134,7 @@ class KustomizeBuild(Build, dict=True, kw_only=True):
     def _require_valid_yaml(self) -> None:
         """Raise RenderError for a file that is not YAML. kustomize does not name a broken patch."""
         for path, file in self.files.items():
+            # A file with "{{" may be a template, which need not be valid YAML.
             if path.endswith((".yaml", ".yml")) and b"{{" not in file.content:
                 parse_documents(file.content, path)
 

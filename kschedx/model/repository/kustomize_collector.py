@@ -158,6 +158,7 @@ class KustomizeCollector:
         content = {key_as_in_table(KUSTOMIZATION, key): part for key, part in value.items()}
         with self._recording_refusal():
             unknown_fields = unlisted_fields(KUSTOMIZATION, content)
+            # Only top-level keys are kept. The name of a nested field has dots.
             self._unknown_keys += (name for name in unknown_fields if "." not in name)
             require_known_fields(KUSTOMIZATION, content, place.path)
         for key in content.keys() & {"configMapGenerator", "secretGenerator"}:
@@ -349,7 +350,8 @@ class KustomizeCollector:
         path = target.path
         if absent is None or not field.endswith("generator") or target.tree.file(path):
             return False
-        # The files of a Secret are usually kept out of git on purpose.
+        # A file that the change has lost is a mistake, unless the pipeline may write it. The files
+        # of a Secret are usually kept out of git on purpose.
         is_mistake = field != "secretgenerator" and absent.is_lost_by_change(path, referrer.path)
         return not is_mistake or absent.may_be_written(path)
 
@@ -407,7 +409,7 @@ class KustomizeCollector:
             self._values_file(place, path) for path in strings_in_fields(entry, ("valuesfile",))
         ]
         inline = mapping_or_empty(entry.get("valuesInline"))
-        merge_mode = entry.get("valuesMerge") if inline else ""
+        merge_mode = entry.get("valuesMerge") if inline else ""  # it applies only to valuesInline
         inline_file = File(as_json(inline))
         if merge_mode == "merge":  # valuesFile, or else the chart's defaults, win over valuesInline
             if files:
@@ -433,7 +435,7 @@ class KustomizeCollector:
         """Add a file to the copy and return it. Raises NotRenderedError if it cannot be used."""
         file = self._keep_file(target)
         if file is None:
-            if "${" in target.path:
+            if "${" in target.path:  # a variable that was not substituted
                 raise OutOfReachError(UNKNOWN_VARIABLE)
             if self._absent and self._absent.may_be_written(target.path):
                 raise OutOfReachError(f"{target.path} exists only once the pipeline has written it")

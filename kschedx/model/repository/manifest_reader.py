@@ -5,6 +5,10 @@ The input is the cluster's *builds*: runs of kustomize or Helm, and folders of p
 no manifest is reported, either as `SkippedInput` (not checked, such as an encrypted file) or as
 `Unrendered` (an error, such as a chart that fails). An error that the base has too is not blamed on
 the change.
+
+`Manifests` keeps the first kind in `unread`, and the second in `unrendered`. An `Unrendered` whose
+`tool` is FILE is one invalid file, and its `folder` is then the path of that file. Its `why` is
+empty if rendering was not tried.
 """
 
 from __future__ import annotations
@@ -215,6 +219,7 @@ class ManifestReader:
                 continue
             build = rendering.builds[name]
             notes += build.notes
+            # No deploy tool changes such files, so they are read directly, with their own lines.
             if isinstance(build, PlainFiles) and build.is_as_written:
                 documents = self._plain_documents(build, problems)
                 plain_files += (document for document in documents if document.name not in without)
@@ -320,9 +325,10 @@ class ManifestReader:
                 yield SkippedInput(
                     f"part of {name.kind}", name.namespace, name.name, place, gap.why
                 )
-        elif isinstance(output.error, ExcludedError):
+        elif isinstance(output.error, ExcludedError):  # the user has excluded it from the check
             return
         elif self._skips_others or isinstance(output.error, OutOfReachError):
+            # OutOfReachError is no mistake in the files: kschedx just cannot know the output.
             command: tuple[str, ...] = ()
             if name.kind == HELMFILE:  # kschedx never runs helmfile, but tells the user how to
                 command = ("helmfile", "--quiet", "--file", name.name, "template")
@@ -355,6 +361,8 @@ class ManifestReader:
             source = self.with_shown_path(item.source or build.source)
             # An object such as a HelmRelease has a build of its own, which is checked in its place.
             is_declaration = (item.group, item.name.kind) in BUILDS_BY_DECLARATION_KIND
+            # `doubt` says why the object may be deployed differently. If it `is_known`, it is
+            # checked in spite of that, and only a part of it is reported as not checked.
             if item.doubt and (item.is_known or not is_declaration):
                 kind = f"part of {item.name.kind}" if item.is_known else item.name.kind
                 problems.append(

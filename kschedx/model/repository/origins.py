@@ -156,6 +156,7 @@ class FieldTracer:
             # the rendering, or a template turns the probe into another value.
             for probe, place in list(probes.items())[:_MAX_SINGLE_TRIES]:
                 result = self._render_with_probes(subject, address, {probe: place}, edits)
+                # If the key is the field's own name, any change of the field is proof enough.
                 if result == probe or (result != value and group is with_same_key):
                     return place
         return None

@@ -128,12 +128,12 @@ class Patcher:
         self, subject: RenderedObject, change: NewValue, wish: WantedChanges, edits: FileEdits
     ) -> FileEdits | None:
         """Return `edits` plus an edit that changes one field; None if no candidate works."""
-        manifest = self._origins.rendered_value(subject, (), edits)
-        if manifest is ABSENT:
+        whole_object: Address = ()
+        manifest = self._origins.rendered_value(subject, whole_object, edits)
+        if manifest is ABSENT:  # after the earlier edits, the object is no longer rendered
             return None
-        if _is_same(
-            manifest, with_value_at(manifest, *change)
-        ):  # an earlier edit has made the change
+        is_already_changed = _is_same(manifest, with_value_at(manifest, *change))
+        if is_already_changed:
             return edits
         subject = RenderedObject(subject.part, replace(subject.item, value=manifest))
         candidates = self._candidate_edits(subject, *change, edits, wish.cluster_count)
@@ -207,7 +207,7 @@ class Patcher:
         with suppress(NotRenderedError):
             old_file = base.file(file) if base else None
         old_text = old_file.content.decode(errors="replace") if old_file else ""
-        new_text = self._origins.file_text(file, {})
+        new_text = self._origins.file_text(file, edits={})
         old_value = value_in(documents_of(old_text).value, address)
         new_value = value_in(documents_of(new_text).value, address)
         return base is not None and old_value != new_value
@@ -302,6 +302,7 @@ class Patcher:
             is_chart_file = any(each.origin == file for each in build.chart.files.values())
             if is_chart_file:
                 # A release that is declared, or has a values file, has a place for its own values.
+                # So the chart's files count as shared. Only a chart by itself has the kind CHART.
                 is_declared = build.name.kind != CHART
                 return is_declared or any(values_file.origin for values_file in build.values)
         return len(self.overlays_reading(file)) > users
@@ -326,7 +327,7 @@ class Patcher:
 
 def _is_scalar(value: Any) -> bool:
     """Return whether a value is a number, a boolean or a string that is not empty."""
-    return list(scalar_addresses(value)) == [()]
+    return list(scalar_addresses(value)) == [()]  # the empty address is that of `value` itself
 
 
 def _objects_to_compare(rendering: Rendering) -> _Objects:

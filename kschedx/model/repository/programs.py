@@ -55,7 +55,7 @@ def cleanup_on_signals() -> Iterator[None]:
             received.append(number)
             _stopping.set()
             for process in list(_running):
-                _kill(process, threading.Event())
+                _kill(process)
             raise KeyboardInterrupt
 
     old_handlers = {number: signal.signal(number, handle_signal) for number in _signals_to_handle()}
@@ -185,7 +185,7 @@ def run(
                 process.wait()
             finally:
                 timer.cancel()
-                _kill(process, threading.Event())
+                _kill(process)
                 _running.discard(process)
         if timed_out.is_set():
             raise RenderError(f"{name} took longer than {MAX_SECONDS}s")
@@ -197,13 +197,14 @@ def run(
     return output
 
 
-def _kill(process: "subprocess.Popen[bytes]", was_killed: threading.Event) -> None:
+def _kill(process: "subprocess.Popen[bytes]", was_killed: threading.Event | None = None) -> None:
     """If a program still runs, kill it with its child processes, and set `was_killed`."""
     if process.returncode is None:
-        was_killed.set()
+        if was_killed is not None:
+            was_killed.set()
         if sys.platform != "win32":
             with suppress(OSError):
-                os.killpg(process.pid, 9)
+                os.killpg(process.pid, 9)  # SIGKILL
         process.kill()
 
 

@@ -47,9 +47,10 @@ def references_of(item: Item, tree: Tree, tools: BuildTools) -> list[str]:
     spec = item.spec
     if item.name.kind == "ApplicationSet":
         return _to_patterns(_paths_of_application_set(spec, tree, tools))
+    # An Application's paths are added in the last line. A Flux object has none of those fields.
     flux_folders = [] if item.name.kind == "Application" else declared_folders(spec)
     source_names = text_at(spec, "sourceRef.name"), text_at(spec, "chart.spec.sourceRef.name")
-    if FLUX_SYSTEM_SOURCE not in source_names:
+    if FLUX_SYSTEM_SOURCE not in source_names:  # that source always means this repository
         # The source may be another repository, and the path "." exists in every repository.
         flux_folders = [path for path in flux_folders if path != ROOT]
     values_files = strings_in(value_at(spec, "chart.spec.valuesFiles")) if flux_folders else []
@@ -89,7 +90,7 @@ def _paths_of_application(spec: Mapping[str, Any], tree: Tree, tools: BuildTools
             is_from_root = file.startswith(("$", "/")) and not _ARGO_CD_VARIABLE.match(file)
             if is_from_root:
                 yield file.partition("/")[2]
-            else:
+            else:  # without a `path`, the file is in a remote chart; empty paths are dropped later
                 yield f"{path}/{file}" if path else ""
 
 
@@ -210,6 +211,8 @@ def refers_to(patterns: Iterable[str], folder: str) -> bool:
 
 def watched_files(item: Item, tree: Tree, tools: BuildTools) -> dict[str, File]:
     """Return the files whose change affects `item`, a declaration that is not rendered."""
+    # `unread_changes` gives the changed files that no kustomization or chart reads. It gives None
+    # if they are unknown: there is no base, or only a part of the repository is checked.
     unread_changes = tools.unread_changes() if item.name.kind == "ApplicationSet" else None
     if unread_changes is None:
         return referred_files(references_of(item, tree, tools), tree, tools)

@@ -7,6 +7,10 @@ build gives a Deployment. The builds at the start of such a chain are the *roots
 
 `Rendering` follows these chains for one version of the repository. Running a build is slow, so
 `run_changed_builds` runs only the builds that differ between two versions.
+
+OutOfReachError means that kschedx cannot know an output, and RenderError that rendering fails.
+`type(error) is RenderError` leaves out its subclasses, a syntax error and a missing program, for
+which no values can be to blame.
 """
 
 from __future__ import annotations
@@ -248,7 +252,7 @@ class Rendering:
         """
         missing: dict[Name, None] = {}
         for name in list(self._waiting):
-            if name not in self._waiting:
+            if name not in self._waiting:  # `_replace_root` drops the waiting declarations
                 continue
             declaration = self._waiting[name]
             providers = list[Name]()
@@ -310,7 +314,7 @@ class Rendering:
         if name != item.name:  # `_add_declaration` has numbered the name
             raise OutOfReachError(f"another {name.kind} has the same name")
         require_known_fields(name.kind, item.spec)
-        if not item.is_known:
+        if not item.is_known:  # the declaration itself depends on a value that is unknown
             raise OutOfReachError(item.doubt)
 
     def _deploys_root(self, build: Build, parent: Name) -> bool:

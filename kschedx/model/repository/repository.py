@@ -123,6 +123,8 @@ def _differs(name: Name, new: Rendering, old: Rendering) -> bool:
     if build.has_same_input(old_build):
         # If its program is missing, an unchanged build may hide a declared one that has changed.
         return isinstance(output.error, SetupError) and build.may_declare_builds
+    # The input differs. Equal objects prove nothing if the build fails, is rendered without some
+    # piece (a gap), or has plain files, of which the invalid ones give no objects.
     if output.error or build.gaps or isinstance(build, PlainFiles):
         return True
     return [item.value for item in output.items] != [item.value for item in old_output.items]
@@ -315,6 +317,7 @@ class Repository:
 
     def _is_as_in_base(self, build: Build) -> bool:
         """Return whether `build` is a kustomization whose files are all local and unchanged."""
+        # With a `refusal`, an error from collecting its files, the list of files may be incomplete.
         if not isinstance(build, KustomizeBuild) or build.refusal or build.charts:
             return False
         return all(
@@ -341,6 +344,7 @@ class Repository:
             if not unused_files:  # an earlier root includes this one
                 continue
             root = replace(candidate, files=unused_files)
+            # Without --values, --set or --release, a chart would be rendered with its defaults.
             if root.tool == CHART and not self._chart_options.is_given:
                 renderings = (earlier.new for earlier, _ in done.values())
                 failed_referrers = _unreachable_referrers(renderings, renderer.tools)
@@ -370,8 +374,9 @@ class Repository:
             return RenderedRoot(root, new)
         old = self.start_rendering(renderer, root, self.base)
         # A changed file that no root reads may be deployed by an ApplicationSet that is not known
-        # yet. None means that there may be such files.
-        if renderer.tools.unread_changes() != []:
+        # yet. `unread_changes` lists such files, or returns None if they are unknown.
+        may_have_unread_changes = renderer.tools.unread_changes() != []
+        if may_have_unread_changes:
             for version in (new, old):
                 version.run([build for build in version.pending if build.may_have_application_sets])
         run_changed_builds(new, old, charts)

@@ -116,6 +116,7 @@ class Root(Record):
                 )
                 return [collector.build(tree, self.folder, content, name, source)]
         except NotRenderedError as error:
+            # The files are needed only with --base-ref, to see if the change affects the root.
             files = referred_files([self.folder] if tools.has_base else [], tree, tools)
             return [UnrenderableBuild(name=name, source=source, files=files, error=error)]
         return []
@@ -156,6 +157,7 @@ class Root(Record):
         chart_yaml = first_mapping(tree.file(self.files[0]), self.files[0])
         chart_name = text_at(chart_yaml, "name")
         release = options.release or re.sub(r"[^a-z0-9.]", "-", chart_name.lower())
+        # A file with an `origin` is in the repository, so it is read from this version.
         values = (tree.file(file.origin) if file.origin else file for file in options.values)
         return HelmBuild(
             name=Name(CHART, "", self.folder),
@@ -250,6 +252,7 @@ def root_for_left_out_file(tree: Tree, path: str, tool: str) -> Root:
     folder = parent_folder(path)
     if hidden_folder_in(folder):
         why = "it is in a hidden folder, and nothing includes it"
+    # For a Chart.yaml, the search begins above its folder, so that it does not find itself.
     elif any(charts_around(tree, folder if tool == CHART else path)):
         why = "it is in the folder of a chart, which does not include it"
     elif tool != FILE:

@@ -109,7 +109,7 @@ class UnchangedBuilds(Record, dict=True):
         """The cluster's builds that the change does not touch; none if it affects no namespace."""
         if not self._affected_namespaces:
             return ()
-        rendered = self.cluster.parts[0].rendered
+        rendered = self.cluster.parts[0].rendered  # all parts come from the same outermost folder
         touched = {part.name for part in self.cluster.parts}
         builds = (build for name, build in rendered.new.builds.items() if name not in touched)
         return [build for build in builds if build.destination == self.cluster.destination]
@@ -130,7 +130,7 @@ class UnchangedBuilds(Record, dict=True):
             names |= {
                 Name(required.kind, item.namespace, required.name)
                 for required in requirements
-                if required.kind != "Secret"
+                if required.kind != "Secret"  # Secrets are usually created outside the repository
             }
             names |= {
                 Name(PersistentVolumeClaim.kind_name, item.namespace, claim) for claim in claims
@@ -142,6 +142,7 @@ class UnchangedBuilds(Record, dict=True):
         for (kind, namespace, name), manifest in self.new.documents.items():
             if kind in _POLICY_WORDS and _POLICY_WORDS[kind] in str(manifest.value):
                 old = self.base.documents.get((kind, namespace, name))
+                # Even an unchanged quota counts, as the other workloads use up a part of it.
                 if kind == "ResourceQuota" or old is None or old.value != manifest.value:
                     yield namespace or name  # a Namespace has only a name
 

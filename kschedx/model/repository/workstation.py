@@ -53,6 +53,7 @@ class Workstation:
     def connect(self, context: str | None, kubeconfig: str | None) -> None:
         """Let helm read the live cluster."""
         path = Path(kubeconfig).absolute() if kubeconfig else ""
+        # With an empty value, helm uses the current context or the default kubeconfig.
         self.cluster_options = f"--kube-context={context or ''}", f"--kubeconfig={path}"
 
     @property
@@ -133,6 +134,7 @@ class Workstation:
         """
         has_repository = any(option.startswith("--repo=") for option in options)
         # "bitnami/redis" may be a folder, or a chart in one of the user's Helm repositories.
+        # It is a folder if that exists. Without a slash, or with a leading "." or "/", it must be.
         is_path = reference.startswith((".", "/")) or "/" not in reference
         if (is_path or os.path.lexists(reference)) and not has_repository:
             if Path(reference).is_dir() and not Path(reference, "Chart.yaml").exists():

@@ -6,7 +6,8 @@ reading at `with_value`.
 
 An *address* is a tuple of keys and indexes that begins with the number of a document, such as `(0,
 "spec", "replicas")`. *Block style* is YAML's indented form, and *flow style* is the form with
-braces and brackets.
+braces and brackets. A `YamlNode` is a value with its offsets in the text. Its `key` is None unless
+it is an entry of a mapping. ABSENT stands for a value that does not exist.
 """
 
 from __future__ import annotations
@@ -106,6 +107,7 @@ def _replace_value(text: str, parent: YamlNode, node: YamlNode, value: Any) -> s
     is_collection = isinstance(value, dict | list) and bool(value)
     needs_block = is_collection and parent.is_block
     changes_layout = node.is_block or not old_text or needs_block
+    # A list item is always replaced in place, and so is a value that stays on the line of its key.
     if not node.key or not changes_layout:
         return (
             text[: node.start] + format_with_same_quotes(old_text, value, text) + text[node.end :]
@@ -143,7 +145,7 @@ def _append_entry(text: str, parent: YamlNode, entry: Any) -> str:
     # In flow style, the new entry gets a line of its own if the last entry has one.
     line_break = re.search(r"\r?\n *\Z", text[parent.start : last_start])
     separator = line_break[0] if line_break else " "
-    without_brackets = format_with_same_quotes("", entry, text)[1:-1]
+    without_brackets = format_with_same_quotes(old="", value=entry, text=text)[1:-1]
     return f"{text[: last.end]},{separator}{without_brackets}{text[last.end :]}"
 
 

@@ -396,7 +396,7 @@ class Rewriter:
         """The cache of `_fields_to_convert`."""
 
     def __call__(self, item: T) -> T:
-        """Return the rewritten object. Raises KeyError for a string field that TEXTS lacks."""
+        """Return the rewritten object. Raises KeyError for a string field without a category."""
         new_values = {}
         if isinstance(item, CustomResource):  # its spec has no declared type, only plain values
             new_values["spec"] = item.rewritten_spec(self._rewrite_custom_field)
@@ -449,7 +449,7 @@ class Rewriter:
             return convert and (lambda items: tuple(map(convert, items)))
         if isinstance(info, types.UnionType):
             is_quantity_type = any(isinstance(option, types.FloatType) for option in info.types)
-            if not is_quantity_type:
+            if not is_quantity_type:  # a quantity, such as "2Gi", has no category and stays
                 conversions = (self._conversion_for(option, field) for option in info.types)
                 return next(filter(None, conversions), None)
         return None
@@ -495,7 +495,7 @@ def _allowed_annotations(annotations: StringMap) -> StringMap:
         if key in ANNOTATIONS:
             allowed[key] = _allowed_value(ANNOTATIONS[key], value)
         elif key.startswith(f"{STARTUP_BOOST}/"):
-            allowed[STARTUP_BOOST] = "true"
+            allowed[STARTUP_BOOST] = "true"  # one mark replaces all keys with this prefix
         elif is_unlisted_switch(key, value):
             allowed[key] = value
     return allowed
@@ -513,6 +513,7 @@ def _allowed_value(category: TextCategory, value: str) -> str:
         return VpaUpdates.parse(value).text
     if category is TextCategory.QUANTITY:
         return value if is_quantity(value) else ""
+    # Of PRESENCE, only the fact that the annotation is set is saved.
     return "true" if category is TextCategory.PRESENCE else value
 
 

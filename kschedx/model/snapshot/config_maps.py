@@ -70,6 +70,7 @@ def _parse_status(text: str) -> AutoscalerStatus | None:
     return replace(
         status,
         time=_in_utc(status.time),
+        # Only this one state is kept, so that no free text gets into a snapshot.
         autoscaler_status=INITIALIZING if status.autoscaler_status == INITIALIZING else "",
         node_groups=tuple(map(_without_free_text, status.node_groups)),
     )

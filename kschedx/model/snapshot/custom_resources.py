@@ -81,6 +81,7 @@ class CustomResource(Object, frozen=True, kw_only=True):
     def paused_as(self) -> str:
         """How the resource is paused, such as "hibernated (KEY: VALUE)"; empty if it is not."""
         for pause in self.owner_kind.pauses:
+            # An operator pauses by a label or annotation (the mark), or else by `spec.paused`.
             key, value = pause.mark or ("spec.paused", "true")
             marks = self.metadata.labels if pause.is_label else self.metadata.annotations
             if marks.get(key) == value or self.value("paused"):
@@ -146,6 +147,7 @@ def _define_subclass(group: str, kind: str) -> Any:
     # Kinds are looked up by the name of their class, so it must not be that of a built-in kind.
     name = f"{kind}.{group}" if kind in ("DaemonSet", "Service") else kind
     class_variables = {"group": group, "kind": kind}
+    # `status.health` is kept only for an operator that is known to wait while it is bad.
     has_health = REPLACEMENTS.get((group, kind), UNKNOWN_OPERATOR).bad_health
     fields: list[Any] = [("status", HealthStatus | None, None)] if has_health else []
     return msgspec.defstruct(
@@ -179,7 +181,7 @@ def _kept_paths(group: str, kind: str) -> dict[str, Leaf]:
     leaves |= owner_kind.extra_fields
     leaves |= COMPARED_OPERATORS.get((group, kind), OperatorAdditions()).read_paths
     paths: dict[str, Leaf] = {}
-    parts = owner_kind.parts or ("",)
+    parts = owner_kind.parts or ("",)  # without parts, the spec itself describes the pods
     for part in (*parts, *owner_kind.other_paths):
         part_path = re.sub(r"\[\w+\]", "[]", part)
         if key := key_of_items(part):

@@ -132,6 +132,7 @@ def _select_events(snapshot: Snapshot) -> dict[str, Event]:
         if event.reason == PREEMPTED and id(subject) not in waiting_ids:
             # A preempted pod is deleted, so its Event moves to another pod of its controller.
             prefix = _name_prefix(event.namespace, event.involved_object.name)
+            # Removing a second part of the name leads from a ReplicaSet to its Deployment.
             subject = stand_ins.get(prefix) or stand_ins.get(_name_prefix(*prefix))
         reference = _subject_if_always_kept(event)
         if reference is not None:
@@ -143,6 +144,7 @@ def _select_events(snapshot: Snapshot) -> dict[str, Event]:
         if event.reason == TRIGGERED_SCALE_UP:
             # A scale-up for one replica shows that a node group fits its Pending siblings.
             is_relevant |= subject.metadata.controller in owners_of_pending_pods
+        # Any other Event is kept only as the latest one that shows which pod runs its reporter.
         if id(subject) not in waiting_ids and not is_relevant:
             if not _shows_reporting_pod(event):
                 continue
@@ -263,7 +265,10 @@ def predates(event: Event, item: Object, snapshot: Snapshot) -> bool:
     """Return whether an Event is older than `item`, and so is about an earlier namesake."""
     created = (item.metadata.creation_timestamp or "")[:_LENGTH_TO_SECONDS]
     # Pasted output of kubectl, which has unknown fields, gives only estimates of times.
-    return not snapshot.unknown and "" < event.last_seen_at[:_LENGTH_TO_SECONDS] < created
+    if snapshot.unknown:
+        return False
+    last_seen = event.last_seen_at[:_LENGTH_TO_SECONDS]
+    return bool(last_seen) and last_seen < created
 
 
 def _pods_with_rebuilt_conditions(snapshot: Snapshot, events: Iterable[Event]) -> Iterable[Pod]:

@@ -87,6 +87,7 @@ def membership_key(node: Node, groups: tuple[str, ...]) -> Hashable:
     `groups` are the names of the node groups in the autoscaler's status.
     """
     labels = tuple(map(node.labels.get, _DECIDING_LABELS))
+    # Only a real node has a uid, and `_match_by_size` tells it from a simulated one.
     return labels, bool(node.metadata.uid), _group_of_machine(node, groups)
 
 
@@ -231,7 +232,7 @@ def _complete_group(
         *(node for node in marked if node.labels[node_groups.NODE_GROUP_LABEL] in names),
     )
     label = group_label(nodes[0]) if nodes else ""
-    if label and group.zone:
+    if label and group.zone:  # a pool has one group in each zone, so label and zone identify it
         nodes += _take(unassigned, _nodes_with_label(unassigned, label, group.zone))
     return replace(group, name=_group_name(nodes[0]) if label else group.name, nodes=nodes)
 
@@ -264,7 +265,7 @@ def _label_for_group(name: str, parts: dict[str, str], labels: Collection[str]) 
     """
     if name in labels:
         return name
-    if "label" in parts:
+    if "label" in parts:  # the provider's format has the label as a part of the name
         return parts["label"]
     if "shortened" in parts:  # GKE, which may have cut off the end of the pool's name
         stem = parts["shortened"].rstrip("-")

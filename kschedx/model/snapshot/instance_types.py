@@ -39,7 +39,8 @@ _EVICTION_MIB: Final = 100
 _CPU_SHARES: Final = ((0, 1000, 600), (1000, 2000, 100), (2000, 4000, 50), (4000, None, 25))
 """The share of a node's CPU that is reserved for the kubelet, by range of millicores.
 
-Each entry is (start, end, share in 1/10,000). For example, 6% of the first core is reserved.
+Each entry is (start, end, share in 1/10,000). For example, 6% of the first core is reserved. The
+last range has no end.
 """
 
 UNKNOWN_RESOURCES: Final = ("aws.amazon.com/", "habana.ai/", "vpc.amazonaws.com/")
@@ -153,7 +154,7 @@ def _label_requirements(spec: _Ec2Spec) -> Iterator[NodeSelectorRequirement]:
     for key, value in labels.items():
         if value is None:  # it may have any value: see `karpenter/unknown_labels.py`
             yield NodeSelectorRequirement(key, EXISTS)
-        elif value:
+        elif value:  # an empty value means that the node lacks the label
             yield NodeSelectorRequirement(key, IN, (value,))
 
 

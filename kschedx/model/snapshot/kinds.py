@@ -313,6 +313,7 @@ _ALWAYS_READ_GROUPS: Final = (
 
 
 def _is_add_on(kind: Kind) -> bool:
+    """Return whether a kind may be missing from an older snapshot file or RBAC role."""
     if kind.source is PodMetrics:  # metrics are optional, so no input counts as lacking them
         return False
     return (

@@ -46,6 +46,7 @@ class ManagerWrite(Struct, frozen=True):
     """The last write of one field manager."""
 
     manager: str
+    """The manager's name; empty if it is unknown, as for a taint, or is no plain name."""
     time: str
     """The time of its last write of any of its fields."""
     fields: tuple[str, ...] = ()

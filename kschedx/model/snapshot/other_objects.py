@@ -160,6 +160,7 @@ def without_unrelated_custom_objects(snapshot: Snapshot) -> tuple[Snapshot, list
         # An object without a status, of a kind that matters, may never have been seen by its
         # operator. That can be the reason why it has no pods.
         may_be_unseen = _group_and_kind(item) in relevant_kinds and item.status == GenericStatus()
+        # `undoes_patches` is None except for a kind such as Argo CD's Application.
         is_gitops_application = item.undoes_patches is not None
         if key in relevant_keys or may_be_unseen or is_gitops_application or item.status.conditions:
             kept[key] = item

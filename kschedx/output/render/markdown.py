@@ -2,7 +2,8 @@
 
 Each problem becomes a collapsible "card": a verdict, labelled rows such as "Needs: 2 cpu", and
 numbered fixes. Names and messages come from the checked manifests and the cluster, so all text is
-escaped. It must not be able to add formatting, HTML or @-mentions to the comment.
+escaped. It must not be able to add formatting, HTML or @-mentions to the comment. A part with
+`is_detail` is one that a terminal shows only with --details. Here it is collapsed or left out.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -128,7 +129,8 @@ def _fix_blocks(to_do: WhatToDo) -> Iterator[str]:
     lines = []
     for index, (number, fix) in enumerate(to_do.shown_fixes(details=False)):
         prefix = f"{number}. "
-        lines.append(prefix + _escape(fix.action_after_others if index else fix.action))
+        is_first = index == 0
+        lines.append(prefix + _escape(fix.action if is_first else fix.action_after_others))
         rows = _row_bullets(row for row in fix.rows if not row.is_detail)
         lines += (" " * len(prefix) + line for line in rows)
     if lines:

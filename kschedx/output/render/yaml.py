@@ -57,7 +57,8 @@ def render_kustomization(fix: Fix) -> str:
             "this fix changes no workload, so there is no patch for it",
             hint="leave out -o yaml to see what to do",
         )
-    # If the patches do not solve the whole problem, or do harm, comments describe the fix.
+    # Comments describe the fix if it does harm, or if the patches do not solve the whole problem:
+    # the fix is incomplete, leaves some pods waiting, or has a step without a patch.
     is_partial = (
         not fix.complete or fix.placed_count != fix.waiting_count or not all(patches_by_step)
     )

@@ -101,6 +101,7 @@ class Admission(Record, dict=True):
         pod = self._with_runtime_class(pod, notes.append)
         pod = with_label_keys(pod, self.server)
         enabled = self.server.enabled
+        # With the second gate, pod-level requests get their defaults after admission, not before.
         if enabled("PodLevelResources") and enabled("PodLevelResourcesFixDefaulting"):
             pod = with_pod_level_requests(pod, without_limits=True)
         if not pod.status.phase:
@@ -169,10 +170,10 @@ class Admission(Record, dict=True):
             value = priority_class.value
             policy = priority_class.preemption_policy
             name = priority_class.name
-        elif not name or name in SYSTEM_PRIORITIES:
+        elif not name or name in SYSTEM_PRIORITIES:  # no class, or one that every cluster has
             value = SYSTEM_PRIORITIES.get(name, 0)
             policy = "PreemptLowerPriority"
-        elif self.snapshot.read(PriorityClass):
+        elif self.snapshot.read(PriorityClass):  # the kind was read, so the class is really absent
             note(f"an API server would reject it: PriorityClass {name} does not exist")
             return pod
         else:
@@ -199,7 +200,7 @@ class Admission(Record, dict=True):
             return pod
         runtime = self.snapshot.get(RuntimeClass, name)
         if runtime is None:
-            if self.snapshot.read(RuntimeClass):
+            if self.snapshot.read(RuntimeClass):  # the kind was read, so the class is really absent
                 note(f"an API server would reject it: RuntimeClass {name} does not exist")
             else:
                 note(f"its overhead is unknown: the files do not contain RuntimeClass {name}")

@@ -6,7 +6,9 @@ annotations and managedFields. A file from `kschedx snapshot` has the single ann
 `FIELD_OWNERS_ANNOTATION` instead, with the paths of the saved fields.
 
 Throughout, `item` is a typed object, which has only the fields that kschedx reads, and `original`
-is the same object as plain JSON values with all its fields, or None if those are not known.
+is the same object as plain JSON values with all its fields, or None if those are not known. A tool
+that `keeps_releases`, such as Helm, stores its previous manifests itself, and so does not use
+kubectl's last-applied annotation.
 """
 
 from collections.abc import Iterable, Iterator
@@ -146,6 +148,7 @@ def field_owners_in(item: Object, original: dict[str, Any] | None) -> FieldOwner
     if not tool.keeps_releases and LAST_APPLIED in item.metadata.annotations:
         rivals = [(entry, spec) for entry, spec in entries if entry.manager != CLIENT_SIDE_MANAGER]
 
+    # An old server-side entry does not count if a tool such as Helm has written client-side since.
     if applies and not (tool.keeps_releases and _last_write_was_update(original, tool)):
         # Of several applies, prefer the one that owns the selector.
         main_entry, owned = max(applies, key=lambda pair: "f:selector" in pair[1])
@@ -257,14 +260,14 @@ def _annotate(saved: Object, item: Object, source: Snapshot) -> Object:
     except RecursionError:
         return saved
     options = saved_options(item)
+    # Without the original, the options may be incomplete, so those of `owners` stay as they are.
     if (options or owners.by) and source.original_as_read(item):
         owners = replace(owners, options=options)
     if owners == FieldOwners():
         return saved
     spec = as_document(saved).get("spec")
-    if isinstance(
-        item, OTHER_APPLIED_KINDS
-    ):  # For claims and Services, only the spec's top level matters.
+    # For claims and Services, only the spec's top level matters.
+    if isinstance(item, OTHER_APPLIED_KINDS):
         spec = dict.fromkeys(spec or ())
     # Keep only the paths of fields that the file has.
     owned = None if owners.own is None else paths_present_in(owners.own, spec)

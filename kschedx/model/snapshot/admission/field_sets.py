@@ -4,7 +4,7 @@ They have the format of managedFields, such as
 {"f:containers": {'k:{"name":"app"}': {".": {}, "f:image": {}}}}.
 A key "f:NAME" is a field, "k:JSON" is the list item with these merge keys, and "." is the enclosing
 value itself. Merge keys are the fields that identify an item in a list, such as a container's name.
-
+A `Schema` describes one value of the API; for a list, its `keys` are the names of the merge keys.
 Upstream: structured-merge-diff fieldpath/set.go (v6).
 """
 

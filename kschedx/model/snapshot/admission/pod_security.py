@@ -40,6 +40,8 @@ _TEMPLATE_PATHS: Final = {
     ControllerRevision: "data.spec.template",
 }
 """The paths of pod templates, for the kinds in which the path is not spec.template."""
+_WHOLE_POD: Final = ""
+"""The place of a trait that belongs to the pod itself, and not to one of its containers."""
 _END: Final = 1000
 """A minor version that is later than any real one."""
 _ALWAYS = range(_END)
@@ -260,7 +262,7 @@ def traits_in(item: Object, whole: Any) -> Traits | None:
         return None
     annotations = list(_flatten(value_at(template, "metadata.annotations"), "annotations"))
     annotation_by_path = dict(annotations)
-    values_by_place = {"": _only_checked_values([*_flatten(spec, ""), *annotations])}
+    values_by_place = {_WHOLE_POD: _only_checked_values([*_flatten(spec, prefix=""), *annotations])}
     for list_name in ("containers", "initContainers"):
         if not isinstance(spec.get(list_name), list):
             continue
@@ -306,11 +308,11 @@ def _places_breaking(rule: SecurityRule, values_by_place: dict[str, _Values]) ->
             for path, text in values
             if rule.field in _patterns_matching(path)
         ]
-    allowed_in_pod = allowed_by_place[""]
+    allowed_in_pod = allowed_by_place[_WHOLE_POD]
     for place, allowed in allowed_by_place.items():
         if rule.is_required:
             # Only containers need the setting, and they inherit it from the pod.
-            if place and not any(allowed + allowed_in_pod):
+            if place != _WHOLE_POD and not any(allowed + allowed_in_pod):
                 yield place
         elif not all(allowed):
             yield place

@@ -93,6 +93,8 @@ def _mounts(spec: Value, *, is_whole: bool) -> Iterator[Mount]:
         expression = str(mount.get("subPathExpr") or "")
         variables = filter(None, re.findall(_VARIABLE, expression))  # An escape captures "".
         unset = next((name for name in variables if not _sets_variable(container, name)), "")
+        # The variable may come from a part of the spec that is unknown, from envFrom, or from the
+        # kubelet, which adds variables for Services.
         has_other_source = (
             not is_whole or container.get("envFrom") or re.fullmatch(_SERVICE_VARIABLE, unset)
         )

@@ -107,7 +107,7 @@ def config_map_keys_in_env(spec: Any) -> tuple[RequiredObject, ...]:
     """Return the keys of ConfigMaps that the environment variables of a pod spec require."""
     return tuple(
         RequiredObject("ConfigMap", str(reference.get("name")), str(reference["key"]))
-        for reference in _references(spec, [], "configMap")
+        for reference in _references(spec, volumes=[], field_name="configMap")
         if value_at(reference, "key") and not reference.get("optional")
     )
 

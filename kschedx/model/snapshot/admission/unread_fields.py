@@ -124,6 +124,7 @@ def with_start_in_template(item: W, cluster: Snapshot, *, is_draft: bool) -> W:
     `is_draft`, the template is also marked with `DRAFT_ANNOTATION`. A workload that does not make
     all its pods from one template is returned unchanged.
     """
+    # Only an operator's workload has `members` (its StatefulSets, say) or `named_pods`.
     if isinstance(item, Workload) and (len(item.templates) != 1 or item.members or item.named_pods):
         return item
     annotations = {
@@ -170,6 +171,7 @@ def describe_added_settings(old: Object, new: Object, cluster: Snapshot) -> str:
             return "security settings"
     old_account = service_account_of(old, cluster)
     new_account = service_account_of(new, cluster)
+    # "default" is also the result for a manifest that names no account, and so adds nothing.
     if old_account is not None and new_account not in (None, "default", old_account):
         return "serviceAccountName"
     old_settings = start_settings_of(old, cluster)
@@ -218,9 +220,9 @@ def _with_edited_traits(item: T, before: Any, after: Any) -> T:
     new_traits = traits_in(item, after)
     if old_traits is None or new_traits is None or old_traits == new_traits:
         return item
-    if TRAITS_ANNOTATION not in item.metadata.annotations:
+    if TRAITS_ANNOTATION not in item.metadata.annotations:  # its traits are unknown, and stay so
         return item
-    saved = traits_of(item, Snapshot()) or frozenset()
+    saved = traits_of(item, Snapshot()) or frozenset()  # the annotation needs no snapshot
     removed = old_traits - new_traits
     added = stated_traits(new_traits - old_traits)
     return with_traits(item, (saved - removed) | added)

@@ -206,7 +206,7 @@ class SnapshotBuilder:
         the object has no name, or a slash in its namespace.
         """
         metadata = item.metadata
-        # Of ConfigMaps, only the few with the names in `kind.only` are read.
+        # Of ConfigMaps, only the few with the names in `kind.only_names` are read.
         if kind.only_names and metadata.name not in kind.only_names:
             self.skip(kind.name)
             self._keep_unread(
@@ -224,6 +224,7 @@ class SnapshotBuilder:
             # Typed objects have no managedFields, so copy what is needed of them.
             item = MANAGED_FIELDS_SUMMARIZERS[kind.type](item, original)
         elif isinstance(item, CustomResource) and self.reads_dumps and not self._in_saved_list:
+            # A typed custom resource lacks its conditions, so an OtherObject keeps them.
             with suppress(msgspec.DecodeError, RecursionError):  # such as too large a number
                 whole = original if isinstance(original, dict) else msgspec.json.decode(original)
                 self._add_status(kind.api_version, kind.kind, whole)
@@ -237,9 +238,8 @@ class SnapshotBuilder:
         objects[key] = item
         self._sources[type_and_key] = source
         if self._keeps_whole(kind):
-            self._originals.pop(
-                type_and_key, None
-            )  # It would belong to an object that was just replaced.
+            # An earlier original would belong to the object that was just replaced.
+            self._originals.pop(type_and_key, None)
             if not self._in_saved_list:
                 self._kept_originals.add(type_and_key, item, original)
 
@@ -335,7 +335,7 @@ class SnapshotBuilder:
         if kind is None or self.table_limit is None:
             return False
         for item in tables.decode_table(kind, table, self.table_limit, source.file):
-            self.add(kind, item, source, b"")
+            self.add(kind, item, source, original=b"")  # a table has no originals
         return True
 
     def add_value(
@@ -383,8 +383,8 @@ class SnapshotBuilder:
                 f"{format_count(len(self._replaced), 'object')} read twice with different content, "
                 f"using the last one: {join_names(self._replaced)}"
             )
-        if self._skipped[""]:
-            yield f"skipped {format_count(self._skipped[''], 'document')} without a kind"
+        if count_without_kind := self._skipped[""]:
+            yield f"skipped {format_count(count_without_kind, 'document')} without a kind"
         yield from self._notes_on_skipped_kinds()
 
     def _notes_on_skipped_kinds(self) -> Iterator[str]:
@@ -452,6 +452,7 @@ class SnapshotBuilder:
         snapshot, unrelated = without_unrelated_custom_objects(with_relevant_events(snapshot))
         for item in unrelated:
             group, kind_name, _ = item.identity
+            # A kind with a type of its own was read as well, so it is not skipped.
             if kinds.kind_of(f"{group}/", kind_name) is None:
                 self.skip(kind_name)
         notes = tuple(self.notes())

@@ -80,7 +80,7 @@ def _must_gather_entry(parts: tuple[str, ...]) -> BundleEntry | None:
     for index, part in enumerate(parts):
         rest = parts[index + 1 :]
         if part == _MUST_GATHER_FOLDER:
-            return _entry_by_group(rest, "")
+            return _entry_by_group(rest, namespace="")
         if part == "namespaces" and len(rest) > 1 and rest[1] in _GROUPS:
             return _entry_by_group(rest[1:], namespace=rest[0])
     return None
@@ -101,11 +101,11 @@ def _insights_entry(parts: tuple[str, ...]) -> BundleEntry | None:
     """
     match parts[-4:]:
         case (*_, "config", "node", _):
-            return _entry_by_resource("nodes", "")
+            return _entry_by_resource("nodes", namespace="")
         case ("config", "pod", namespace, _):
             return _entry_by_resource("pods", namespace)
         case ("config", "storage", "storageclasses", _):
-            return _entry_by_resource("storageclasses", "")
+            return _entry_by_resource("storageclasses", namespace="")
     return None
 
 
@@ -171,7 +171,7 @@ def _cluster_info_entry(parts: tuple[str, ...]) -> BundleEntry | None:
 
     Paths are "nodes.json" or "NAMESPACE/KIND.json".
     """
-    entry = _entry_by_resource(_stem(parts[-1]), "")
+    entry = _entry_by_resource(_stem(parts[-1]), namespace="")
     if entry is None or not entry.kind.namespaced:
         return entry
     return BundleEntry(entry.kind, parts[-2]) if len(parts) > 1 else None
@@ -313,6 +313,7 @@ def _answered_queries(content: bytes) -> tuple[BundleEntry, ...]:
     for entry, has_succeeded in succeeded.items():
         if entry is None or not has_succeeded or entry.kind.custom:
             continue
+        # A query counts only if it names a namespace exactly when the kind is namespaced.
         if entry.kind.namespaced == bool(entry.namespace):
             answered.append(entry)
     return tuple(answered)

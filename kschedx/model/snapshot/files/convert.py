@@ -75,7 +75,7 @@ def convert(value: Any, cls: type[T]) -> T:
         return msgspec.convert(value, cls)
     except msgspec.ValidationError:
         pass  # Try again with the slower, lenient rules.
-    coerced = _coerce(value, type_info(cls), "")
+    coerced = _coerce(value, type_info(cls), path="")
     try:
         return msgspec.convert(coerced, cls)
     except msgspec.ValidationError as error:
@@ -175,7 +175,7 @@ def _coerce_quantity(value: Any, path: str) -> Any:
     value = bare_suffix_as_zero(value)
     if not is_quantity(value):
         hint = "a quantity looks like 500m, 2 or 1.5Gi"
-        if "{{" in f"{path} {value[:60]}":
+        if "{{" in f"{path} {value[:60]}":  # a placeholder of a template, in a key or the value
             hint = "render the template first, for example with helm template"
         raise WrongTypeError(f"{value[:60]!r} is not a quantity", path, "not-a-quantity", hint)
     return value
@@ -230,7 +230,7 @@ def was_stored(value: dict[str, Any]) -> bool:
 
 def as_kubectl_reads(value: Any) -> Any:
     """Replace each `WrittenScalar` with its value. For kubectl, such a scalar is never a string."""
-    return _resolve_scalars(value, None)
+    return _resolve_scalars(value, wanted=None)
 
 
 def keep_string_spellings(value: Any, cls: type) -> Any:

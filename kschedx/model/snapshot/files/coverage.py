@@ -2,7 +2,8 @@
 
 For example, a user who saves `kubectl get pods,nodes -o json` without `-A` has all nodes but the
 pods of only one namespace, so the nodes seem emptier than they are. The functions here look for
-signs of such gaps, and return notes for the user.
+signs of such gaps, and return notes for the user. A snapshot is `complete` if it is declared to
+have all objects of its cluster.
 """
 
 from collections.abc import Collection
@@ -33,7 +34,7 @@ def describe_missing_nodes(snapshot: Snapshot) -> str:
     nodes = snapshot.all(Node)
     if snapshot.complete or not nodes:
         return ""
-    # SOME_NODE stands for a node whose name the input does not show.
+    # "" is the node of an unbound pod, and SOME_NODE one whose name the input does not show.
     known = {"", SOME_NODE, *nodes}
     pods = (pod for pod in snapshot.all(Pod).values() if pod.spec.node_name not in known)
     missing = sorted({pod.spec.node_name for pod in pods if not pod.terminal})
@@ -118,6 +119,8 @@ def _lacks_system_pods(snapshot: Snapshot, namespaces: Collection[str]) -> bool:
     if _KUBE_SYSTEM in namespaces:
         return False
     has_other_system = any(name.endswith("-system") or "openshift-" in name for name in namespaces)
+    # Some distributions run their system pods elsewhere. But if only that one namespace was read,
+    # the input is still partial.
     if has_other_system and len(namespaces) > 1:
         return False
     # Nodes that report their images are real, not handwritten, and real nodes run system pods.

@@ -8,6 +8,8 @@ slowest:
 2. The items of a smaller JSON List are decoded one by one, straight into their API types.
 3. Everything else, including items that these paths refuse, is first decoded to plain values
    (dicts, lists and scalars), which `ValueReader` converts leniently.
+
+A document is `discovered` if it was found in a folder or an archive, and not named by the user.
 """
 
 from __future__ import annotations
@@ -258,7 +260,7 @@ def read_long_file(path: str, max_bytes: int, builder: SnapshotBuilder) -> bool:
 
 
 def _limit_size(max_bytes: int, blocks: Iterable[bytes]) -> Iterator[bytes]:
-    """Yield the blocks, and raise NotInPartsError once they add up to more than `max_bytes`."""
+    """Yield the blocks, and raise NotStreamableError once they add up to more than `max_bytes`."""
     for block in blocks:
         max_bytes -= len(block)
         if max_bytes < 0:
@@ -297,6 +299,7 @@ def _read_in_parts(
         envelope = decode_json_list(parts.outer)
     except (NotStreamableError, msgspec.DecodeError, RecursionError):
         return False
+    # The envelope is the List without the streamed items. Any items left in it would be lost.
     if envelope is None or envelope.items or envelope.kind != LIST_KIND:
         return False
     builder.read_list_annotations(envelope.metadata)
@@ -334,6 +337,7 @@ def _part_decoder(implied: tuple[str, str]) -> Callable[[memoryview], Iterable[_
         # can then be decoded in one call, unless their raw JSON is needed too.
         version, name = _item_type(part, offset=1)
         kind = kind_of(version, name)
+        # A node's raw JSON is needed only for its managedFields.
         are_bare_nodes = name == "Node" and re.search(b"managedFields", part) is None
         needs_raw = kind is not None and not are_bare_nodes and _needs_raw_json(kind)
         if kind is not None and not needs_raw and not may_need_conversion(version):
@@ -371,9 +375,8 @@ def _read_concatenated(document: Document, builder: SnapshotBuilder) -> bool:
                 builder.mark_cut_off(Source(document.name), "its last log has no end")
                 break
             value, offset = decoder.raw_decode(text, offset)
-            text[
-                previous_offset:offset
-            ].encode()  # Raises ValueError if the JSON itself is not UTF-8.
+            # This raises ValueError if the JSON itself is not UTF-8.
+            text[previous_offset:offset].encode()
             values.append((value, Source(document.name, line, 1)))
     except ValueError:
         return False

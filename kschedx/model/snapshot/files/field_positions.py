@@ -288,6 +288,7 @@ class ManifestText:
             end += 1
         text = line[start:end]
 
+        # The rest of the line is shown only if it is punctuation, since it could hold a secret.
         closing = _CLOSING_PUNCTUATION.fullmatch(line, end)
         after = closing[1] if closing else " ..."
         if len(text) > _MAX_SHOWN:
@@ -345,7 +346,7 @@ def _follow_path(node: _Node, path: FieldPath, match: _Match) -> Iterator[tuple[
             if not has_index or index == path[0]:
                 rest = path[1:] if has_index else path
                 yield from _follow_path(item, rest, _Match((*match.address, index), match.keys))
-    elif isinstance(step := path[0], Where):
+    elif isinstance(step := path[0], Where):  # a filter, such as "whose name is app"
         if node.get(*step.path) == step.value:
             yield from _follow_path(node, path[1:], match)
     elif isinstance(step, str) and step in node.entries:

@@ -87,6 +87,7 @@ class ManifestBuilder(SnapshotBuilder):
         if not manifest.item.name:
             return
         earlier = self.documents.get(manifest.key)
+        # Duplicates in the output of builds are reported where the builds are read.
         if earlier is not None and not self.is_rendered:
             # An object is no duplicate of itself: `add` and `add_value` may both keep it.
             is_duplicate = earlier.source != source and earlier.value != manifest.value
@@ -137,6 +138,7 @@ class ManifestBuilder(SnapshotBuilder):
             version = kind.api_version
         if spec is not None:
             _refuse_template(item, source)
+            # An Argo Rollout with `workloadRef` rightly has no containers of its own.
             borrows_template = isinstance(item, Workload) and item.template_source is not None
             if not borrows_template and (missing := _why_incomplete(spec)):
                 self._handle_incomplete(item, missing, source)

@@ -389,7 +389,7 @@ def _is_plain(document: Document) -> bool:
     if (error := find_read_error(document)) is None:
         return True
     is_template = error.code == "template-not-rendered" or b"{{" in document.content
-    is_patch = error.code == "no-name"
+    is_patch = error.code == "no-name"  # a patch of kustomize need not name its object
     return not (is_template or is_patch or _is_foreign(document) or _needs_variables(document))
 
 
@@ -400,6 +400,7 @@ def _is_foreign(document: Document) -> bool:
     """
     if not document.discovered or is_manifest(document.content):
         return False
+    # `tool_for` is true for a file such as kustomization.yaml or Chart.yaml, which is not foreign.
     return not tool_for(document.name) and find_read_error(document) is not None
 
 

@@ -92,7 +92,8 @@ class OtherResource(Record):
         `namespace` is the default for an object without one.
         """
         group = api_version.rpartition("/")[0]
-        if "." not in group or group.endswith(".k8s.io"):
+        is_built_in = "." not in group or group.endswith(".k8s.io")
+        if is_built_in:
             return None
         # Without the CRD, the scope is guessed from the name: a ClusterIssuer is cluster-scoped,
         # but a Cluster is not.

@@ -55,7 +55,7 @@ def trim_snapshot(snapshot: Snapshot, *, with_messages: bool = False) -> Snapsho
     With `with_messages`, the messages of events and conditions are kept too.
     """
     trim = apply_allow_list_with_messages if with_messages else apply_allow_list
-    if not snapshot.may_lack_fields:
+    if not snapshot.may_lack_fields:  # it does not come from a saved file itself
         # In a saved file, a missing allowVolumeExpansion means "unknown", because older files lack
         # the field. So write an explicit false where it is known to be unset.
         snapshot = snapshot.with_objects(
@@ -72,7 +72,7 @@ def trim_snapshot(snapshot: Snapshot, *, with_messages: bool = False) -> Snapsho
         not_asked=snapshot.not_asked,
         may_lack_fields=True,
         lacks_switches=snapshot.lacks_switches,
-        lacks_history=True,
+        lacks_history=True,  # the allow-list drops the times and values of recent changes
         lacks_pods=snapshot.lacks_pods,
         lacks_warnings=snapshot.lacks_warnings,
         version=_matching_prefix(public_words.VERSION, snapshot.version),

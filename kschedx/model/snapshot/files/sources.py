@@ -162,6 +162,7 @@ def _documents_below(
     root = repository_around(folder.resolve()) if manifests else None
     for relative in tree.relevant_paths():
         path = files[relative]
+        # Manifests may come from an untrusted pull request, so only their links are checked.
         is_link = manifests and path.is_symlink()
         if root and is_link and not Path(os.path.realpath(path)).is_relative_to(root):
             yield Document(

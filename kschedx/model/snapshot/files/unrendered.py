@@ -75,6 +75,7 @@ class Unrendered(Record):
         """Return whether both have the same fault, which may have moved to another line."""
         is_same_input = (self.tool, self.folder) == (other.tool, other.folder)
         has_same_reason = _without_positions(self.why) == _without_positions(other.why)
+        # A missing program is no fault of the input, and says nothing about either version.
         return is_same_input and has_same_reason and not self.lacks_program
 
     @property

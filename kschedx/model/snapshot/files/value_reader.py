@@ -23,6 +23,8 @@ from kschedx.model.snapshot.snapshot import Source
 MAX_NESTED_LISTS: Final = 5
 """The depth up to which Lists inside Lists are read. Deeper items are ignored."""
 LIST_KIND: Final = "List"
+_NO_KIND: Final = ""
+"""The kind under which the builder counts a skipped value that is no Kubernetes object."""
 _KUBECTL_TOP_ROW: Final = lazy_compile(r" \d{1,9}m +\d{1,9}Mi\b")
 """Matches the CPU and memory columns in a row of `kubectl top pods`."""
 
@@ -76,11 +78,12 @@ class ValueReader:
             self.read_items(value, *self._implied_type)
         elif isinstance(value, dict):
             _, implied_kind = self._implied_type
+            # Only a file that is meant to hold objects can be refused for its outdated format.
             if implied_kind or not self._discovered:
                 refuse_old_dump(value, self._source(value))
             self._read_object(value, *self._implied_type, depth=0)
         elif self._discovered:
-            self._builder.skip("")
+            self._builder.skip(_NO_KIND)
         elif isinstance(value, str) and _KUBECTL_TOP_ROW.search(value):
             raise KschedxError(
                 "not-an-object",
@@ -102,7 +105,7 @@ class ValueReader:
             if isinstance(item, dict):
                 self._read_object(item, api_version if kind else "", kind, depth + 1)
             else:
-                self._builder.skip("")
+                self._builder.skip(_NO_KIND)
 
     def _read_object(self, value: dict[str, Any], api_version: str, kind: str, depth: int) -> None:
         """Add one object, or the items of a List.
@@ -155,7 +158,7 @@ class ValueReader:
             raise KschedxError(
                 "no-kind", f"{self._source(value)}: not a Kubernetes object: it has no kind"
             )
-        if not kind.endswith(LIST_KIND):
+        if not kind.endswith(LIST_KIND):  # a List gets here only if it has no list of items
             self._builder.add_unknown_kind(api_version, kind, value, self._source(value))
 
 

@@ -71,7 +71,7 @@ class _NotADumpError(Exception):
 def parse_dump(content: bytes) -> YamlDocument | None:
     """Parse a List that kubectl has written. Return None for any other text, or invalid YAML.
 
-    The result equals that of `yaml_values.documents` with `without_added_annotations`. Parts of the
+    The result equals that of `yaml_values.documents` with `as_written`. Parts of the
     value are shared, so it must not be edited.
     """
     if content.startswith(_HEAD.replace(b"\n", b"\r\n")) and b"\r\r" not in content:
@@ -105,7 +105,7 @@ def parse_dump(content: bytes) -> YamlDocument | None:
         return None
     finally:
         blocks.shared_entry.cache_clear()
-    if "items" in fields_after_items:
+    if "items" in fields_after_items:  # a second key "items" would replace the parsed ones
         return None
     return YamlDocument({"apiVersion": "v1", "items": items, **fields_after_items}, 1, places)
 

@@ -164,7 +164,7 @@ def documents(
 
 
 def parse_fragment(text: str, max_depth: int) -> Any:
-    """Parse a piece of a YAML document, as `load_documents` does with `as_written`.
+    """Parse a piece of a YAML document, as `documents` does with `as_written`.
 
     Raises KschedxError. Aliases are refused, because their limit applies to the whole file.
     """
@@ -332,7 +332,7 @@ class _Reader:
         if isinstance(parent.value, list):
             parent.value.append(value)
             return
-        if parent.key is None:
+        if parent.key is None:  # the key was "<<"
             self._merge(parent.value, value, event)
         else:
             parent.value[parent.key] = value
@@ -340,6 +340,7 @@ class _Reader:
 
     def _key(self, value: Any, event: yaml.Event) -> str:
         """Return a mapping's key as a string, the only type of key that JSON has."""
+        # For Kubernetes, an unquoted key such as `on` is a boolean, and so becomes "true".
         if isinstance(event, yaml.ScalarEvent) and event.implicit[0] and not self._as_written:
             value = BOOLEAN_WORDS.get(event.value, value)
         if value is None or isinstance(value, dict | list):

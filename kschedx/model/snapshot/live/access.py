@@ -90,6 +90,8 @@ def _resolve_target(options: ClusterOptions) -> ResolvedContext:
     names_cluster = (
         options.context or kubeconfig.current or overrides.cluster or overrides.server.server
     )
+    # If nothing names a cluster, use that of the pod. Outside a pod, this raises "no kubeconfig".
+    # With a kubeconfig there, the last line gives the better error, "no current context".
     if not names_cluster and (existing is None or _in_cluster_url()):
         return overrides.apply_to(_in_cluster_target())
     # In a pod, kubectl falls back to the pod's namespace even if a kubeconfig names the cluster.
@@ -145,11 +147,11 @@ def _in_cluster_target() -> ResolvedContext:
             hint="set automountServiceAccountToken: true for the pod",
         )
     return ResolvedContext(
-        "",
-        _pod_namespace(),
-        ClusterEntry(
+        context="",
+        namespace=_pod_namespace(),
+        server=ClusterEntry(
             server=_in_cluster_url(), certificate_authority=str(_SERVICE_ACCOUNT / "ca.crt")
         ),
-        User(token_file=str(_SERVICE_ACCOUNT / "token")),
+        user=User(token_file=str(_SERVICE_ACCOUNT / "token")),
         shown="this pod's cluster",
     )

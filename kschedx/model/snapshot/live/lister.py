@@ -332,12 +332,12 @@ class Lister:
         Without `all_pages`, only one request is sent. If more objects exist, the result's reason is
         `LIST_TRUNCATED`.
         """
-        path = kind.path("", namespace)
+        path = kind.path(namespace=namespace)
         selection = {"fieldSelector": selector} if selector else {}
         try:
             if all_pages:
                 objects = self._read_pages(path, {"limit": PAGE_ITEMS, **selection}, kind)
-                return ListResult(kind, objects, "", namespace)
+                return ListResult(kind, objects, namespace=namespace)
             page_path = f"{path}?{urlencode({'limit': MAX_SELECTED_ITEMS, **selection})}"
             decode = partial(self._decode_whole_response, kind=kind, old=False)
             meta, objects = self._get(page_path, decode, MAX_CUSTOM_TRIES)
@@ -467,9 +467,8 @@ class Lister:
             return head.metadata, snapshot.all(kind.type)
         keys = [kind.key(item.metadata.name, item.metadata.namespace) for item in page.items]
         items = page.items
-        if (
-            kind.type in MANAGED_FIELDS_SUMMARIZERS
-        ):  # keep the facts that only the raw managedFields have
+        # Keep the facts that only the raw managedFields have.
+        if kind.type in MANAGED_FIELDS_SUMMARIZERS:
             items = tuple(
                 map(MANAGED_FIELDS_SUMMARIZERS[kind.type], items, _decode_raw_page(body).items)
             )
@@ -500,6 +499,7 @@ class Lister:
                     return decode(answer)
             except NoAnswerError as error:
                 timeouts += error.timed_out
+                # An infinite round trip means that the server has never responded.
                 is_unreachable = self._fastest_round_trip == math.inf and attempt >= MAX_FIRST_TRIES
                 if attempt == tries or is_unreachable or timeouts >= MAX_TIMEOUTS:
                     raise error.problem from error

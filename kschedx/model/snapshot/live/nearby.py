@@ -2,7 +2,8 @@
 
 For `kschedx why prod/api-7`, these are the pod's Events, the Warnings in "prod", and any custom
 resource that owns the pod. `with_events_and_owners` adds them to a snapshot that already has the
-pods and workloads. In this module, the namespace "" stands for all namespaces.
+pods and workloads. In this module, the namespace "" stands for all namespaces. A snapshot's
+`only_namespace` is set if the user may list pods only there, and not in the whole cluster.
 
 The API server does not cache Events. Even with a field selector, each list request reads all Events
 of its namespace from etcd. So only namespaces in which something is wrong are queried.
@@ -139,7 +140,9 @@ def with_events_and_owners(snapshot: Snapshot, lister: Lister, scope: EventScope
     names_custom_kind = any(custom_kinds_called(kind_word, lister))
     has_troubled_subject = not {*map(id, subjects)}.isdisjoint(map(id, troubled))
 
+    # The question is about the `asked_namespaces`, and Warnings are read in `warning_namespaces`.
     asked_namespaces = {item.namespace or "default" for item in subjects}
+    # Without a known object to go by, take the stated namespace, or else all that may be read.
     if scope.everything or names_custom_kind or (subjects and not name):
         asked_namespaces = {namespace or snapshot.only_namespace or ""}
     warning_namespaces = set(asked_namespaces)
@@ -302,9 +305,8 @@ def _find_subjects(
                 return _find_subjects(
                     snapshot, troubled, target.kind, scaler.namespace, target.name
                 )
-    is_other_kind = (
-        kind is None or kind.type not in _WORKLOAD_AND_POD_KINDS
-    )  # neither a pod nor a workload
+    # The named object is neither a pod nor a workload.
+    is_other_kind = kind is None or kind.type not in _WORKLOAD_AND_POD_KINDS
     matches = _find_by_name_prefix(snapshot, namespace, name, with_owned=is_other_kind)
     if kind is None:
         has_match = bool(matches)
@@ -323,9 +325,8 @@ def _find_by_name_prefix(
     """
     matches: list[Object] = []
     prefixes = {name[:_MAX_NAME_PREFIX]}
-    for (
-        kind
-    ) in _WORKLOAD_AND_POD_KINDS:  # pods come last, when the prefixes of all workloads are known
+    # Pods come last, when the prefixes of all workloads are known.
+    for kind in _WORKLOAD_AND_POD_KINDS:
         items = [item for item in snapshot.all(kind).values() if namespace in ("", item.namespace)]
         if with_owned:
             for item in items:
@@ -438,7 +439,8 @@ def _read_events(
         all_events = lister.select(_EVENT_KIND, namespace)
         # If this list is cut off, the narrower requests below follow, so it needs no note.
         yield replace(all_events, reason="") if all_events.objects else all_events
-        if not (all_events.objects and all_events.reason):
+        is_cut_off = bool(all_events.objects and all_events.reason)
+        if not is_cut_off:
             return
     for uid in sorted(uids):
         yield lister.select(_EVENT_KIND, namespace, f"involvedObject.uid={uid}")

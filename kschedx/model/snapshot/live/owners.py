@@ -54,7 +54,7 @@ def with_custom_owners(  # noqa: PLR0913 - what the question needs, and what it 
     A kind that cannot be read is added to `Snapshot.unread`, such as "Ledger.example.com".
     """
     target_kinds = list(custom_kinds_called(target.kind_word, lister))
-    wanted = [_Reference(kind, target.namespace, "") for kind in target_kinds]
+    wanted = [_Reference(kind, target.namespace, name="") for kind in target_kinds]
     wanted += _custom_owner_references(subjects, snapshot)
     if everything:
         wanted += _kinds_with_warnings(snapshot, lister)
@@ -87,7 +87,7 @@ def with_custom_owners(  # noqa: PLR0913 - what the question needs, and what it 
         )
         objects = result.objects or {}
         owners |= objects
-        if result.reason:
+        if result.reason:  # why the list is missing or incomplete
             problem_by_kind[kind] = result.reason
         # The name of an OtherObject has its kind in front, up to a slash.
         related_names = {*names, target.name}
@@ -113,7 +113,7 @@ def _kinds_with_warnings(snapshot: Snapshot, lister: Lister) -> Iterator[_Refere
     warned_kinds = {event.involved_object.kind for event in events if event.type == "Warning"}
     for kind_word in sorted(warned_kinds):
         for kind in custom_kinds_called(kind_word, lister):
-            yield _Reference(kind, "", "")
+            yield _Reference(kind, namespace="", name="")
 
 
 def _notes_on_unread_owners(
@@ -162,5 +162,6 @@ def _custom_owner_references(items: Iterable[Object], snapshot: Snapshot) -> Ite
             if kind is not None and kind.type in POD_OWNERS:
                 if workload := snapshot.get(kind.type, f"{item.namespace}/{owner.name}"):
                     to_visit.append(workload)
+            # Read an owner that has no type in kschedx, or whose type lacks its conditions.
             elif is_custom(owner.api_version) and kind in (None, *OPERATOR_KINDS):
                 yield _Reference(qualified_kind, item.namespace, owner.name)

@@ -145,6 +145,7 @@ def _run_process(plugin: ExecConfig, exec_info: str) -> bytes:
         bufsize=0,
         stdin=None if _may_read_stdin(plugin) else subprocess.DEVNULL,
         stdout=subprocess.PIPE,
+        # At a terminal, the plugin's prompts and errors go straight to the user (None inherits).
         stderr=None if os.isatty(2) or _may_read_stdin(plugin) else subprocess.PIPE,
         env={**os.environ, **variables, "KUBERNETES_EXEC_INFO": exec_info},
         # In its own session, the plugin can be killed together with its children. But a new
@@ -153,7 +154,7 @@ def _run_process(plugin: ExecConfig, exec_info: str) -> bytes:
     )
     output = _PipeReader(process.stdout)
     errors = _PipeReader(process.stderr, keep_end=True)
-    problem = f"did not finish within {seconds:g} s"
+    problem = f"did not finish within {seconds:g} s"  # unless it exits in time
     deadline = time.monotonic() + seconds
     try:
         output.join(seconds)

@@ -118,6 +118,7 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
     if not essential and not any(result.objects for result in results):
         essential = ESSENTIAL_KINDS
     for kind in essential:
+        # The kind was read neither in the whole cluster nor in single namespaces.
         if cluster_wide[kind].objects is None and kind not in narrowed_kinds:
             raise _forbidden_error(
                 cluster.shown, cluster_wide[kind], namespaces if kind is Pod else ()
@@ -301,9 +302,10 @@ def _with_gitops_applications(snapshot: Snapshot, lister: Lister) -> Snapshot:
         installed_kinds = lister.custom_kinds(rule.kind) if rule.kind else []
         if not installed_kinds:
             continue
-        result = lister.select(installed_kinds[0], snapshot.only_namespace or "", "")
+        result = lister.select(installed_kinds[0], snapshot.only_namespace or "")
         applications = []
         for key, item in (result.objects or {}).items():
+            # With None, the application's spec leaves it unclear, so it is of no use here.
             if not isinstance(item, OtherObject) or item.undoes_patches is None:
                 continue
             if key not in snapshot.all(OtherObject):

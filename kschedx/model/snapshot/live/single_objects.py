@@ -22,6 +22,8 @@ from kschedx.model.snapshot.admission.requirements import data_keys_in
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.live.client import ClusterConnection, HttpResponse, NoAnswerError
 
+_NO_RESPONSE: Final = 0
+"""The status of a `Reply` if there was no usable response."""
 MAX_PARALLEL_REQUESTS: Final = 10
 """The number of these requests that are sent in parallel."""
 _PATH_SEGMENT: Final = lazy_compile(r"[A-Za-z0-9][A-Za-z0-9_.:@-]{0,252}")
@@ -126,7 +128,7 @@ def read_keys(
     that it does not.
     """
     path = core_kind(kind).path(namespace, name)
-    reply = get(cluster, path) if path else Reply(0)
+    reply = get(cluster, path) if path else Reply(_NO_RESPONSE)
     if reply.succeeds:
         return frozenset(data_keys_in(reply.value))
     return reply.status != HTTPStatus.NOT_FOUND
@@ -138,19 +140,23 @@ def _send_request(request: Callable[[], HttpResponse]) -> Reply:
         response = request()
         body = b"".join((response.body, *response.more))
     except NoAnswerError as error:
-        return Reply(0, "it did not answer in time" if error.timed_out else "it did not answer")
+        why = "it did not answer in time" if error.timed_out else "it did not answer"
+        return Reply(_NO_RESPONSE, why)
     try:
         value = msgspec.json.decode(body)
     except (msgspec.DecodeError, RecursionError):
         value = None
     reply = Reply(response.status, value=value, warnings=_read_warnings(response))
     if reply.succeeds:
-        return reply if isinstance(value, dict) else Reply(0, "its answer cannot be read")
+        return (
+            reply if isinstance(value, dict) else Reply(_NO_RESPONSE, "its answer cannot be read")
+        )
     # The API server refuses with a Status object. Another body, such as a proxy's error page, is
     # no refusal. The exception is the server's plain "404 page not found" for an unknown path.
     if value_at(value, "kind") != "Status":
         is_absent = response.status == HTTPStatus.NOT_FOUND and body.startswith(b"404 page not")
-        return Reply(response.status if is_absent else 0, f"the HTTP status is {response.status}")
+        status = response.status if is_absent else _NO_RESPONSE
+        return Reply(status, f"the HTTP status is {response.status}")
     return replace(reply, message=str(value.get("message")), value=None)
 
 

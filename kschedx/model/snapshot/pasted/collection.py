@@ -5,6 +5,10 @@ about one object are joined into a draft, which is the object as far as the text
 are added to the snapshot only after all files are read, because JSON and YAML know more about an
 object, and so take precedence.
 
+A scrap's `form` says what it is. DATA is YAML or JSON, EMPTY is "No resources found", and OTHER is
+an object of a kind that kschedx does not read. An object `is_stored` if a YAML or JSON file has it
+as it came from an API server.
+
 kubectl prints ages such as "5m". They all count back from the latest time that the input proves.
 """
 
@@ -130,7 +134,7 @@ class PastedTexts:
         joined = Joiner(self._scraps, self._builder, self._namespace)
         for scrap, _ in self._scraps:
             if scrap.form == scraps.EMPTY and (kind := kinds.find_kind(scrap.command.kind)):
-                self._builder.mark_listed(kind, "")
+                self._builder.mark_listed(kind, namespace="")
         # Take this before the drafts are added: a text shows only some objects of a kind.
         read_in = self._builder.namespaces()
 
@@ -158,6 +162,7 @@ class PastedTexts:
         return replace(
             snapshot,
             read_in=read_in,
+            # If any object comes from text, the kinds that text cannot show count as not asked for.
             not_asked=snapshot.not_asked | unread_kinds
             if self._unknown_fields
             else snapshot.not_asked,
@@ -194,7 +199,7 @@ class PastedTexts:
         The first warning quotes one such event, and the second says what else to paste.
         """
         has_pending_pod = any(pod.pending for pod in self._builder.objects(Pod).values())
-        # The draft of a custom resource has an empty `kind`.
+        # The draft of a custom resource has an empty `kind`. It counts only beside a Pending pod.
         shown_keys = {key for key, draft in joined.drafts.items() if draft.kind or has_pending_pod}
         shown_keys |= set(filter(joined.is_stored, joined.events))
         shown_reasons = {row.reason for key in shown_keys for row in joined.events.get(key, ())}

@@ -5,7 +5,8 @@ difference matters: "Tolerations: <none>" proves that a pod has none, but a past
 that line proves nothing. So this module also finds the cuts, where lines may have been left out.
 
 A section is a line "Label: value" with the lines below it. A layout lists the sections that kubectl
-prints for a kind, as `rows` in their order.
+prints for a kind, as `rows` in their order. A row has `always` set if kubectl never omits it. Its
+`path` names its field, after a "+" if the row's reader returns whole fields of the object.
 """
 
 from collections.abc import Sequence
@@ -135,6 +136,7 @@ class Draft(Record):
 
         If it is not certain that both are the same object, the copied fields stay unknown.
         """
+        # The empty path is that of a section without a field of its own.
         paths = [*sorted(self.unknown - {""}), "metadata.creationTimestamp"]
         if unknown.PHASE in self.unknown:  # kubectl shows "Terminating" in place of the phase
             paths.append("metadata.deletionTimestamp")
@@ -185,7 +187,7 @@ def read_described(lines: Sequence[str], *, hint: str, has_end: bool) -> Draft |
     if layout is POD_LAYOUT and not has_end:
         draft.unknown.add(unknown.EVENTS)
     unmarked_cuts = _find_unmarked_cuts(layout, sections, has_end=has_end)
-    _fill_draft(draft, layout, sections, unmarked_cuts | cut_after, "")
+    _fill_draft(draft, layout, sections, unmarked_cuts | cut_after, prefix="")
     return draft
 
 
@@ -217,6 +219,7 @@ def _choose_layout(sections: Sequence[Section], hint: str) -> Layout | None:
     elif values.get("Status") in _POD_PHASES and hint != CLAIM:
         return POD_LAYOUT
     elif layout is not None and not (hint and "Namespace" in values):
+        # Neither a Namespace nor a CSINode is in a namespace. Without a hint, a pod is likeliest.
         return POD_LAYOUT if "Namespace" in values else layout
     if not hint:
         return None

@@ -3,7 +3,8 @@
 For example, `kubectl describe pod` does not print the pod's scheduler, but the source of its
 FailedScheduling event shows it. Most functions here change drafts in place. A draft is an object as
 far as the text shows it: `value` has its fields as in JSON, and `unknown` has the paths of the
-fields that are missing or only guessed.
+fields that are missing or only guessed. Constants such as `unknown.PHASE` are those paths, except
+for SOME_NODE, UNNAMED and NO_NAME, which stand in for names that the text does not show.
 """
 
 import re
@@ -92,9 +93,8 @@ def past_timestamps(draft: Draft, events: Sequence[EventRow]) -> Iterator[str | 
         age = max((row.first_age or 0 for row in later_events), default=0)
         with suppress(ValueError, OverflowError):  # a custom resource's time is not validated
             if isinstance(start, str):
-                yield timestamp_before(
-                    datetime.fromisoformat(start[:19]), -age
-                )  # `age` seconds later
+                # A negative age gives the time `age` seconds later.
+                yield timestamp_before(datetime.fromisoformat(start[:19]), -age)
 
 
 def complete_drafts(drafts: Drafts, events: Events) -> None:
@@ -370,6 +370,7 @@ def _link_claims(pods: Sequence[Draft], claims: Sequence[Draft], events: Events)
         _, namespace, name = claim.key
         users = [Key("Pod", namespace, user) for user in claim.value.get(USED_BY, ())]
         belong_together = is_single_pair and waiting_keys[0].namespace == namespace
+        # "Used By" wins over the guess, unless the pod has no name by which to find it there.
         if belong_together and (not users or waiting_keys[0].name == unknown.UNNAMED):
             users = waiting_keys
         for key in pod_by_key.keys() & users:

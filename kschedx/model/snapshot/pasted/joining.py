@@ -5,6 +5,8 @@ about one pod, and not all with its name or namespace. Each such part is a `Scra
 one `Draft` per object, with the fields that any scrap shows, and the events of each object.
 
 An object that the text does not name gets a placeholder: UNNAMED for a pod, and otherwise NO_NAME.
+A scrap's `command` is the kubectl command that has printed it, as far as the text shows that. A
+draft's `phase` is empty if the text shows none, so such a pod or claim may be Pending.
 """
 
 import re
@@ -241,6 +243,7 @@ class Joiner:
         )
         described = [key for key in keys if key in self._described]
         cut_before_events = [draft.key for draft in drafts if unknown.EVENTS in draft.unknown]
+        # Prefer described objects, then any Pending ones, then pods whose events were cut off.
         return described or list(keys) or cut_before_events
 
     def _pending_without_draft(self, kind: str) -> Iterator[Key]:
@@ -311,6 +314,7 @@ class Joiner:
         for key, rows in sorted(self.events.items(), key=lambda pair: pair[0].name == UNNAMED):
             if key in self.drafts or self.is_stored(key) or key.name in deleted_names:
                 continue
+            # A named pod without a manifest gets a draft only if the input has no pods otherwise.
             if key.kind != "Pod":
                 may_exist = key.kind not in kinds_in_tables or key in mounted_claims
                 needs_draft = may_exist and not self._files_have_cluster

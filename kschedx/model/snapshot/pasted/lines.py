@@ -103,9 +103,8 @@ def clean_lines(text: str) -> dict[int, str]:
     clean = _expand_tabs if "\t" in text else str.rstrip
     lines = {number: clean(line) for number, line in _join_wrapped_lines(text.split("\n"))}
     has_adjacent_lines = any(line and next_line for line, next_line in pairwise(lines.values()))
-    if (
-        len(lines) > _DOUBLE_SPACING_THRESHOLD and not has_adjacent_lines
-    ):  # an editor has doubled the breaks
+    has_doubled_breaks = len(lines) > _DOUBLE_SPACING_THRESHOLD and not has_adjacent_lines
+    if has_doubled_breaks:  # as some editors produce them
         return {number: line for number, line in lines.items() if line}
     return lines
 

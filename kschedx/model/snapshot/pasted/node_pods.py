@@ -75,14 +75,15 @@ class NodeTables:
                 continue
             remainder -= _pod_requests(pod)
             unknown_paths = self._unknown_fields.get((Pod, key), ())
-            if unknown.CONTAINERS in unknown_paths:
+            if unknown.CONTAINERS in unknown_paths:  # only the table shows the pod's requests
                 spec = _stand_in_spec(self._priority, requests)
                 yield pod.with_spec(
                     node_name=node_name, containers=spec.containers, priority=spec.priority
                 )
             elif unknown_paths and pod.spec.resources is None:
-                # A pod's description shows neither its overhead nor which init containers are
-                # sidecars, but the table counts both. Add the difference as overhead.
+                # The pod comes from a description, and has no pod-level resources. That shows
+                # neither its overhead nor which init containers are sidecars, but the table counts
+                # both. Add the difference as overhead.
                 in_table = Counter({name: scheduler_amount(name, text) for name, text in requests})
                 difference = in_table - _pod_requests(pod)
                 overhead = {name: format_exact(name, amount) for name, amount in difference.items()}
@@ -110,9 +111,8 @@ class NodeTables:
         for resource in resources & allocated.keys():
             requested, _percentage = allocated[resource]
             totals[resource] = scheduler_amount(resource, requested)
-        if (
-            not has_table
-        ):  # the totals include the known pods on the node, which must not count twice
+        if not has_table:
+            # The totals include the known pods on the node, which must not count twice.
             known_pods = self._known_pods_by_node.get(node.key.name, ())
             totals -= sum(map(_pod_requests, known_pods), Counter[str]())
         return totals
@@ -137,9 +137,8 @@ def _pod_requests(pod: Pod) -> Counter[str]:
     """Return what the pod requests, if none of its init containers is a sidecar."""
     total = sum(map(_container_requests, pod.spec.containers), Counter[str]())
     for container in pod.spec.init_containers:
-        total |= _container_requests(
-            container
-        )  # `|` takes the maximum: init containers run one at a time
+        # `|` takes the maximum, because init containers run one at a time.
+        total |= _container_requests(container)
     return total
 
 

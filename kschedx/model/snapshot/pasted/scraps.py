@@ -259,6 +259,7 @@ class Scanner:
         """
         for body_line in body:
             is_unlabelled = body_line.startswith(CONTINUATION_INDENT) and body_line != UNMARKED_CUT
+            # After a long line, a line without a label is taken for its wrapped rest.
             if is_unlabelled and len(lines[-1]) >= _MIN_WRAPPED_LENGTH:
                 lines[-1] += f" {body_line.lstrip()}"
             else:
@@ -306,6 +307,7 @@ class Scanner:
         previous = ""
         while True:
             line = lines[self._at]
+            # The usual case: a line that is nested in the section above it. An event ends the body.
             if line.startswith(deeper) and previous and "Events:" not in line:
                 if ("Normal " in line or "Warning " in line) and _is_event_row(line, margin):
                     return
@@ -360,6 +362,7 @@ class Scanner:
             return "Environment:"
         is_nested = line.startswith(" ") and not (after_gap and _DATA_START.fullmatch(line))
         if label and not is_nested:
+            # `accept` refuses a label that must belong to another object.
             may_be_section = label[1] in KNOWN_LABELS or not after_gap or self._object_goes_on()
             belongs = may_be_section and labels.accept(label[1], previous)
         elif self._starts_output(self._at) or _FRAMING_LINE.fullmatch(line):
@@ -521,6 +524,7 @@ class Scanner:
             return True
         if not line or OMISSION_MARK.match(line):
             return False
+        # A nested line belongs to the data, unless it begins a description after an empty line.
         if indentation(line) > margin:
             return not self._lines[self._at - 1] and self._starts_object(self._at)
         return not _DATA_LINE.match(line, margin) or is_prompt_or_command(line)

@@ -88,6 +88,7 @@ def kind_of_event(row: EventRow) -> str:
     if row.reason not in (FAILED_CREATE, "SuccessfulCreate"):
         # The controller of ephemeral volumes reports FailedBinding on a pod, and not on a claim.
         return "" if row.source == "ephemeral_volume" else _KIND_BY_REASON.get(row.reason, "")
+    # The event is about the creation of a pod, so its object is a workload.
     if "in StatefulSet" in row.message:
         return "StatefulSet"
     if row.source:

@@ -62,12 +62,14 @@ def _phase_of_status(state: str, *, has_restarted: bool, containers: int) -> tup
         return "Failed", False
     if state == "Completed" and not has_restarted:
         return "Succeeded", False
-    return "Running", state not in ("CrashLoopBackOff", "NotReady")
+    # Any other STATUS, such as "Error" or "Terminating", may also occur in another phase.
+    is_guess = state not in ("CrashLoopBackOff", "NotReady")
+    return "Running", is_guess
 
 
 def _fill_pod(draft: Draft, state: str, more: list[str]) -> None:
     """Set a pod's phase, node and status from its column STATUS and the columns of -o wide."""
-    value = draft.value
+    value = draft.value  # its "ready" and "all" are the two numbers in the column READY, as in 0/1
     reason = state.removeprefix("Init:")
     phase, is_guess = _phase_of_status(
         state, has_restarted=value["restarts"] > 0, containers=value["all"]
@@ -87,7 +89,7 @@ def _fill_pod(draft: Draft, state: str, more: list[str]) -> None:
     if state == "SchedulingGated":
         condition = {"type": "PodScheduled", "status": "False", "reason": state}
         set_field(value, unknown.CONDITIONS, [condition])
-    elif phase == "Failed" and state != phase:
+    elif phase == "Failed" and state != phase:  # STATUS is the reason, such as "Evicted"
         set_field(value, "status.reason", state)
     elif phase == "Pending" and has_node and not re.fullmatch(r"\d+/\d+", reason):
         # STATUS is the reason for which a container waits, unlike the progress in "Init:1/2".
@@ -263,4 +265,4 @@ def read_lone_row(line: str) -> Draft | None:
     if not _LONE_ROW.search(line):
         return None
     pod_table, node_table, *_ = TABLES
-    return pod_table.read("", line) or node_table.read("", line)
+    return pod_table.read(heading="", line=line) or node_table.read(heading="", line=line)

@@ -140,9 +140,8 @@ class Pseudonyms:
         for prefix, texts in texts_by_prefix.items():
             self._texts |= _numbered_pseudonyms(prefix, texts, taken)
         for text, role in collected.texts.items():
-            if (
-                role == "driver" and "/" in text
-            ):  # keep the slash: it shows that this is no CSI driver
+            # Keep the slash, because it shows that this is no CSI driver.
+            if role == "driver" and "/" in text:
                 self._texts[text] = f"example.com/{self._texts[text]}"
             if (zone := _GCE_ZONE.fullmatch(text)) is not None and text not in composed:
                 region, letter = zone.groups()
@@ -258,6 +257,7 @@ def _preserve_invalidity(value: str, pseudonym: str) -> str:
 
     For example, a value that is too long gets a pseudonym that is too long.
     """
+    # The pseudonym of an integer must stay an integer, because selectors compare those.
     if not label_value_error(value) or parse_integer(value) is not None:
         return pseudonym
     if len(value.encode()) > _MAX_VALUE_LENGTH:

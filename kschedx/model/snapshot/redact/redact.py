@@ -138,7 +138,7 @@ def _redact_group(names: StringVisitor, text: str) -> str:
     keeps custom kinds distinguishable from built-in kinds.
     """
     group, slash, version = text.partition("/")
-    if public_words.API_VERSION.fullmatch(group):
+    if public_words.API_VERSION.fullmatch(group):  # the core group has only a version, such as "v1"
         return group
     pseudonym = names.text(group, "group")
     if "." in group and not names.keeps(group):
@@ -166,6 +166,7 @@ def _redact_number(names: StringVisitor, number: str | int) -> str | int:
 
 def _redact_cel_literal(names: StringVisitor, text: str) -> str:
     """Redact a string literal in a CEL expression. Quantities and versions are kept."""
+    # Plain digits may be an attribute's string value, which gets a pseudonym too.
     if (is_quantity(text) and not text.isdecimal()) or public_words.VERSION.fullmatch(text):
         return text
     return names.text(text, TextCategory.STRING.value)
@@ -302,6 +303,7 @@ class _Redactor(Rewriter):
 
 def _rewriter(names: StringVisitor) -> Rewriter:
     """Return a rewriter that passes every string of an object through `names`."""
+    # A pod's condition is an object and no string. Its own fields are rewritten one by one.
     categories = (
         category for category in TextCategory if category is not TextCategory.POD_CONDITION
     )
@@ -339,9 +341,8 @@ class Redaction:
         objects: dict[type[Object], dict[str, Object]] = {}
         for kind, items in plain.objects.items():
             redacted = {key: redact(item) for key, item in items.items()}
-            if (
-                kind in kinds.APPLIED_WORKLOADS
-            ):  # record which tool, such as Helm, deploys each workload
+            # Record which tool, such as Helm, deploys each workload.
+            if kind in kinds.APPLIED_WORKLOADS:
                 for key, workload in redacted.items():
                     redacted[key] = with_deploy_tool(workload, snapshot.all(kind)[key], snapshot)
             objects[kind] = {key_of(item): item for item in redacted.values()}
