@@ -119,7 +119,7 @@ def smaller_assumed_clusters(
         usable_count = sum(any(affinity.matches(node) for affinity in affinities) for node in nodes)
         pool_nodes = _make_nodes(all_pods, pools, cluster.assumed_nodes)
         if usable_count <= len(pool_nodes):
-            continue
+            continue  # it can use no more nodes than its own pools have anyway
         # A pod that must run beside a pod of another pool does need that pool's nodes.
         pods_of_other_pools = [other for other in all_pods if _pools_selected_by([other]) != pools]
         if any(_has_affinity_partner(pod, pods_of_other_pools) for pod in pods):

@@ -5,7 +5,9 @@ and doubts, which are things that could not be checked. Each has an origin, the 
 it, and becomes a `Finding` about that object. `compare_with_base` then sets aside the findings that
 the base has too. The base is the version of the manifests that was applied last (--base).
 
-An "assumed" cluster is the one that `check --no-cluster` invents.
+An "assumed" cluster is the one that `check --no-cluster` invents; only it has `assumed_nodes`. A
+finding's `about` tells it from others of its rule and object. It is `NEXT_ROLLOUT` if the problem
+would only stop a later rollout. Its `suspects` are the fields that may be at fault.
 """
 
 from collections.abc import Callable, Iterator, Sequence

@@ -81,6 +81,7 @@ class Strictness(Record):
         `harms` says whether other workloads lose Ready pods for good.
         """
         unaccepted = without_accepted(assessment, self.accepted)
+        # A lower rank is worse, so this covers Refused and Stuck too. The worst issue comes first.
         is_unsafe = unaccepted.verdict.rank <= Verdict.UNSAFE.rank
         # The three flags describe the worst issue. If that is accepted, they no longer count,
         # unless one of the remaining risks is unsafe too.

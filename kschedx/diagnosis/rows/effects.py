@@ -4,7 +4,8 @@ An `Effect` comes from a simulation. It says, for example, that a drain takes a 
 Ready pods down to 1, and that it ends with 2. Its numbers are ranges, because several orders of
 events are simulated. The "subject" is the workload that the change is meant to change, and a
 "bystander" is any other that loses pods. A workload "is short" if it ends with fewer Ready pods,
-and "dips" if it has fewer at any time.
+and "dips" if it has fewer at any time. `ends_with_fewer_pods` is true if it is short in some order
+of events, and `always_ends_with_fewer_pods` if it is in all of them.
 """
 
 from collections import Counter

@@ -4,6 +4,10 @@ A fix such as a higher priority may work, but "evicts 2 of the 6 pods of Deploym
 would stay Pending". The simulation's `Outcome` has that as a `Harm`, with one `Loss` for each
 workload. Several orders of events are simulated, so the numbers range from `fewest` to `most`. A
 row is a labelled line of an answer, and `naming` shortens the names of objects.
+
+A loss's `of` is the number of the workload's pods that had a node, and `fewest_pending` to
+`most_pending` of the evicted ones get none again. `harm_to_name` is the harm whose victims the
+answer names. An outcome `has_range` if its victims depend on the order of events.
 """
 
 from collections.abc import Iterator, Sequence

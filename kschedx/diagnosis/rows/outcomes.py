@@ -2,7 +2,9 @@
 
 The results are clauses such as "all 5 waiting pods are scheduled" or "Karpenter adds 2 nodes".
 Several orders of events are simulated. An `Outcome` is the worst of them and `outcome.best` the
-best, so numbers may become ranges.
+best, so numbers may become ranges. Its `waiting` counts the pods that need a node, and `placed`
+those that get one. `stop` says what stops the remaining pods, `replaces_pods` whether it takes a
+rollout, and `others_placed` has the waiting pods of other workloads that get a new or changed node.
 """
 
 from typing import Self

@@ -3,7 +3,8 @@
 In "the nodes have too little free cpu, and pool general is at its maximum size", the second clause
 comes from here. It rests on the autoscaler's own event if the report has one, and otherwise on
 kschedx's *forecast*, in which `likeliest_group` is the pool that comes closest to adding a node. An
-*obstacle* is a limit or a failure that stops a pool that would suit the pod.
+*obstacle* is a limit or a failure that stops a pool that would suit the pod. `own_pools` are the
+NodePools that the pod is meant for. `adds` is True, False, or None if the outcome is uncertain.
 """
 
 from kschedx.base.words import join_names
@@ -40,7 +41,9 @@ def limit_clause(evidence: Evidence) -> str:
     if scale_up is None or shortage is None or scale_up.obstacle is not Obstacle.LIMIT:
         return ""
     if scale_up.event and shortage.too_small:
-        return ""  # the event does not show that the group at its limit has larger nodes
+        # The nodes are too small for the pod, and the event does not show that the group at its
+        # limit has larger ones.
+        return ""
     return obstacle_clause(scale_up, evidence)
 
 
@@ -55,6 +58,7 @@ def is_outside_node_pools(evidence: Evidence) -> bool:
     if scale_up is None or scale_up.autoscaler != KARPENTER or scale_up.adds is not False:
         return False
     forecast = scale_up.forecast
+    # A real event, or a `reason` why Karpenter ignores the pod altogether, is the better answer.
     if scale_up.event or forecast.reason or any(pool.is_selected for pool in forecast.own_pools):
         return False
     # The usable nodes are those that no permanent cause, such as a label, rules out.

@@ -188,6 +188,7 @@ class ScaleUpReport(Record):
         """
         forecast = self.forecast
         nearest = self.forecast.likeliest_group
+        # With an obstacle, or a `reason` to ignore the pod altogether, the cause is another one.
         if nearest is None or self.adds is not False or self.obstacle or forecast.reason:
             return None
         is_own_and_tolerated = any(
@@ -235,6 +236,7 @@ class ScaleUpReport(Record):
         # `adds` is None if the outcome is uncertain, as when the new node may never join.
         if self.node is not None and self.adds:
             return f"{self.autoscaler} {self.verb} a node: {self.new_node_text}"
+        # Add the node unless the headline has it, as it does without an event or known groups.
         if self.node is not None and (self.reported or self.event is not None):
             return f"{self.headline}; the expected node: {self.new_node_text}"
         if self.node is not None or self.event is not None:
@@ -269,7 +271,7 @@ class ScaleUpReport(Record):
             )
         group = f"to {self.group_noun} {nearest.name}"
         if not nearest.decided:
-            # OTHERS stands for the node groups that the snapshot does not show.
+            # OTHER_GROUPS stands for the node groups that the snapshot does not show.
             where = "" if nearest.name == OTHER_GROUPS else f" {group}"
             return f"{self.autoscaler} may or may not add a node{where}: {nearest.reason}"
         return f"{self.autoscaler} adds no node {group}: {nearest.reason}"

@@ -69,15 +69,15 @@ def scale_up_rows(scale_up: ScaleUpReport) -> Iterator[Row]:
         yield _autoscaler_row(_describe_new_node(forecast.node, scale_up))
     elif forecast.reason == IGNORES_DAEMON_PODS:
         return  # nobody expects a new node for a DaemonSet's pod or a static pod
-    elif forecast.reason is not None:
+    elif forecast.reason is not None:  # the autoscaler considers no pool at all for the pod
         yield _autoscaler_row(f"adds no node: {_in_few_words(forecast.reason)}")
     elif nearest is None:
         yield _autoscaler_row(f"adds no node: {scale_up.autoscaler} has no {scale_up.group_noun}")
     elif not nearest.decided:
-        # OTHERS stands for the node groups that the snapshot does not show.
+        # OTHER_GROUPS stands for the node groups that the snapshot does not show.
         where = "" if nearest.name == OTHER_GROUPS else f" to {_name_pool(nearest.name, scale_up)}"
         yield _unsure_row(scale_up, _in_few_words(nearest.reason), where)
-    elif not nearest.is_own:
+    elif not nearest.is_own:  # the pod is not meant even for the likeliest pool
         yield _autoscaler_row("has no pool that the pod may use")
     else:
         yield _autoscaler_row(_describe_refusal(nearest, scale_up))
@@ -114,6 +114,8 @@ def _describe_new_node(node: ExpectedNode, scale_up: ScaleUpReport) -> str:
     text = f"would add a node to {pool}"
     if scale_up.node is not None and scale_up.node.starting:
         text = f"is starting {scale_up.node.starting} in {pool}"
+    # `trouble` says why the node may never run the pod. With `retries`, an attempt to add it has
+    # failed already, so the row does not announce a node.
     if scale_up.trouble and scale_up.retries:
         return scale_up.trouble
     if scale_up.trouble:

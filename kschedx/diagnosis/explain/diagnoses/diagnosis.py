@@ -100,7 +100,8 @@ class Diagnosis(BaseDiagnosis[Evidence]):
 
     def state(self, evidence: Evidence) -> str:
         """Return the pod's state for the headline: "is Pending", "would be Pending" or similar."""
-        if self.fixed_state or evidence.pod.metadata.uid:
+        exists_in_cluster = bool(evidence.pod.metadata.uid)
+        if self.fixed_state or exists_in_cluster:
             return self.fill_in_fields(self.fixed_state) or "is Pending"
         # A pod without a uid does not exist yet: it comes from a manifest or a simulation.
         is_undecided = evidence.situation is Situation.NOT_CHECKED

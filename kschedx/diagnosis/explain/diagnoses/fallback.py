@@ -2,9 +2,9 @@
 
 They repeat the scheduler's own *causes*, its typed reasons for rejecting the pod. `MixedCauses` is
 for causes on nodes, and `OtherCause` for those that stop the pod before any node is checked.
-`evidence.funnel.left` groups the nodes by their main cause, and its last group passes the most
-checks. `reason` is the clause for the answer's first sentence, and `shared_reason` that for a list
-of many pods.
+`remaining_groups` groups the nodes that the pod may use by their main cause, and its last group
+passes the most checks. `reason` is the clause for the answer's first sentence, and `shared_reason`
+that for a list of many pods.
 """
 
 from collections.abc import Iterator

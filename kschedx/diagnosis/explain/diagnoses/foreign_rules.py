@@ -70,6 +70,7 @@ class ForeignRule(Record):
         differences = evidence.template_differences
         # The pod of an operator is also compared with its custom resource.
         compared_with = differences.not_in_resource.get(self.rule) or template
+        # `generated` has the rules that the workload's own controller adds, with a sentence on why.
         if why_added := differences.generated.get(self.rule):
             yield Row(Label.WHY, f"Its {rule} is not in {compared_with}. {why_added}")
         elif self.added:
@@ -91,9 +92,9 @@ def foreign_rules(evidence: Evidence) -> tuple[ForeignRule, ...]:
     by_kind_and_key: dict[object, ForeignRule] = {}
     for rules, added in ((differences.added, True), (differences.removed, False)):
         for rule in rules:
-            decides = _is_main_problem(rule, evidence, added=added)
-            if decides is not None:
-                by_kind_and_key.setdefault(rule.kind_and_key, ForeignRule(rule, added, decides))
+            is_main = _is_main_problem(rule, evidence, added=added)
+            if is_main is not None:  # None means that the difference does no harm
+                by_kind_and_key.setdefault(rule.kind_and_key, ForeignRule(rule, added, is_main))
     return tuple(sorted(by_kind_and_key.values(), key=lambda foreign: not foreign.is_main_problem))
 
 
@@ -120,7 +121,8 @@ def _is_main_problem(rule: PlacementRule, evidence: Evidence, *, added: bool) ->
     Return None if it is no problem at all. `added` is True if only the pod has the rule, and False
     if only the template has it.
     """
-    if rule.kind is RuleKind.SCHEDULER:  # the other scheduler may still do its work
+    # Another schedulerName is a problem only if no scheduler serves that name.
+    if rule.kind is RuleKind.SCHEDULER:
         return False if evidence.situation is Situation.SCHEDULER_NOT_SERVED else None
     # An added toleration opens nodes. It can only do harm through a spread constraint.
     if rule.kind is RuleKind.TOLERATION and added and not _widens_spread(rule, evidence):

@@ -56,7 +56,7 @@ def _lazy_entries(
 def _asks_for_devices(evidence: Evidence) -> bool:
     """Return whether the pod may get devices through Dynamic Resource Allocation."""
     view = evidence.attempt.pod
-    # A DeviceClass can also serve an extended resource, such as example.com/gpu.
+    # A DeviceClass can also serve an extended resource, whose name has a slash: example.com/gpu.
     resources = view.spec_requests if evidence.snapshot.all(DEVICE_CLASS.if_loaded) else ()
     return bool(view.pod.spec.resource_claims) or any("/" in name for name in resources)
 
@@ -248,7 +248,7 @@ def _diagnoses_to_try(evidence: Evidence) -> Iterable[type[Diagnosis]]:
     if evidence.gap is not None and evidence.gap.matches_no_node:
         # The input lacks the pod's rules, but the scheduler's message proves that no node matches.
         return (labels.NoMatchingNode,)
-    if evidence.subject is None:
+    if evidence.subject is None:  # the question is about the pod, not a workload or other object
         return pod_diagnoses(evidence)
     from kschedx.diagnosis.explain.diagnoses.workloads.table import WORKLOAD_DIAGNOSES
 

@@ -5,6 +5,11 @@ Ready. Each class recognizes one such problem in the `Evidence`, which has the s
 attempt and *what-if* results, such as whether the pod fits without the old pods. `reason` is the
 clause for the answer's first sentence, `rows` are the labelled lines below it, and `outlook` says
 what happens if nobody acts.
+
+`evidence.shortage` is about the usable nodes that lack room. Its `short_everywhere` has the
+resources that all of them lack, and its `others` the usable nodes that reject the pod for another
+cause. A nomination's `victims` are the pods of lower priority that terminate on the nominated node,
+and its `then` has the causes that remain there once the terminating pods are gone.
 """
 
 from collections.abc import Iterable, Iterator
@@ -81,7 +86,7 @@ class RolloutStuck(Diagnosis):
         deadlock = evidence.what_if.deadlock
         if deadlock is None or evidence.situation is not Situation.ROLLOUT_DEADLOCK:
             return None
-        if evidence.gets_new_node:
+        if evidence.gets_new_node:  # the autoscaler's new node will end the deadlock
             return None
         node = deadlock.nodes[0]
         pods = tuple(pod.key for pod in deadlock.pods)
@@ -200,6 +205,7 @@ class RolloutStuck(Diagnosis):
     def _strategy_row(self, evidence: Evidence) -> Row:
         """Return the row on why the rollout's strategy stops no old pod first."""
         assert evidence.what_if.deadlock is not None
+        # `because` is empty if only maxUnavailable keeps the old pods.
         if because := evidence.what_if.deadlock.because:
             return Row(Label.STRATEGY, f"no old pod stops before the new one is Ready, {because}")
         if not self.max_unavailable and (owner := rollable_owner(evidence.pod, evidence.snapshot)):

@@ -304,6 +304,7 @@ def _host_port_deletions(
 
 def _device_deletions(cause: NoDevices, rejection: PodAndRejectingNode) -> Iterator[Deletion]:
     """Yield the deletions that free enough DRA devices, if exactly one request lacks devices."""
+    # `stopped_at` is the request at which the allocator's search for a combination has failed.
     if cause.stopped_at is not None or len(cause.unmet_requests) != 1:
         return
     request = cause.unmet_requests[0]
@@ -366,7 +367,7 @@ def claims_to_give_up(
     if not any(victim.metadata.controller and not victim.terminating for victim in deleted):
         return ()  # the deletion causes no new pod that would need a node
     if not all(victim.metadata.controller for victim in deleted):
-        return None
+        return None  # a pod without a controller would get no replacement
     if _replacements_fit(deleted, placed, scheduler):
         return ()
 

@@ -153,11 +153,11 @@ def priority_for(pod: Pod, least: int, snapshot: Snapshot) -> Priority:
         return Priority(lowest.value, lowest.name)
 
     # An earlier fix may have created a class of that name, and `kubectl create` would then fail.
-    new = Priority(least, "")
+    new = Priority(least, priority_class="")
     while (namesake := classes.get(new.class_name)) is not None:
         if namesake.value == new.priority and _is_usable_for_preemption(namesake):
             return Priority(namesake.value, namesake.name)
-        new = Priority(new.priority + 1, "")
+        new = Priority(new.priority + 1, priority_class="")
     return new
 
 
@@ -190,7 +190,8 @@ def higher_priorities(
     """Yield the priorities that let the pod evict more pods from these nodes, lowest first."""
     running_priorities = {other.priority for name in nodes for other in cluster.nodes[name].pods}
     may_preempt = pod.pod.spec.preemption_policy != PREEMPT_NEVER
-    # With the priorities so far, the pod can already evict all pods below this value.
+    # With the priorities so far, the pod can already evict all pods below this value. It is None
+    # as long as the pod can evict none.
     evicts_below = pod.priority if may_preempt else None
     for value in sorted(running_priorities):
         is_outranked = evicts_below is not None and value < evicts_below

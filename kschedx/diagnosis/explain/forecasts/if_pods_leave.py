@@ -4,7 +4,9 @@
 computes the scheduler's decision again for a copy of the cluster that lacks some pods: the
 terminating ones, the old pods of the pod's own rollout, or pods of lower priority that a person
 could delete. An `Attempt` is the result of one such scheduling cycle, and its `winners` are the
-best nodes that fit. The docstrings of the result classes are published in the JSON schemas.
+best nodes that fit. Its `held` is set if the scheduler does not try the pod, as with a gate, and
+its `prefilter` if it rejects the pod before any node is checked. The docstrings of the result
+classes are published in the JSON schemas.
 """
 
 from __future__ import annotations
@@ -380,12 +382,12 @@ def simulate_recreating_outdated(attempt: Attempt, waiting: WaitingSimulations) 
     else:
         without_deletion = experiment.outcome(WantedOutcome.ANY)
         if without_deletion.reaches_goal or without_deletion.not_checked:
-            return None
+            return None  # the rollout ends without a deletion, or the simulation cannot tell
 
     cluster = waiting.cluster.without_objects(Pod, deleted_keys)
     outcome = replace(experiment, snapshot=cluster.snapshot).outcome(WantedOutcome.ANY)
     if not outcome.nodes or (outcome.stop and outcome.stop.pod == pod.key):
-        return None
+        return None  # the recreated pod gets no node either
     return Outdated(
         workload=ObjectName.of(workload),
         revision=revision,

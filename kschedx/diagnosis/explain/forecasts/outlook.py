@@ -84,6 +84,7 @@ def simulated_outlook(outcome: Outcome, *, has_joined: bool = False) -> Outlook 
     already, and is still starting.
     """
     # `outcome` is the result of the worst order of events, and `outcome.best` that of the best.
+    # `waiting` counts the pods that need a node, and `placed` those that get one.
     if outcome.not_checked or not outcome.best.placed:
         return None
     if outcome.best.placed < outcome.waiting:
@@ -117,6 +118,7 @@ def default_outlook(evidence: Evidence) -> Outlook | None:
         return waiting_outlook(f"{scale_up.autoscaler} has added a node")
     if scale_up is not None and scale_up.retries and scale_up.obstacle is not Obstacle.QUOTA:
         return _RETRY_OUTLOOKS.get(scale_up.obstacle)
+    # The rest is about a pod that the nodes have rejected. For any other, the outlook is unknown.
     if evidence.situation not in LACKS_A_NODE - {Situation.REJECTED_BEFORE_NODES}:
         return None
     is_scale_up_unknown = scale_up is not None and scale_up.adds is None

@@ -3,7 +3,9 @@
 The results are *rows*, the labelled lines of an answer, such as "Preemption: cannot help now: no
 pod there has a lower priority". A row that is a *detail* is shown only with `--details`. In the
 `Evidence` about a pod, `remaining_groups` has the nodes that the pod may use, grouped by why they
-reject it.
+reject it. `what_if.by_hand` is set if the pod would fit once somebody deletes certain pods of lower
+priority. `what_if.preempts_on` has the cordoned or unhealthy nodes on which it would preempt once
+they have recovered.
 """
 
 from collections.abc import Iterable, Iterator
@@ -81,7 +83,7 @@ def _is_blocked_by_pods(evidence: Evidence) -> bool:
     if evidence.what_if.by_hand is not None or evidence.what_if.preempts_on:
         return True
     if (shortage := evidence.shortage) is not None and shortage.too_small and not shortage.others:
-        return False
+        return False  # all usable nodes are too small for it, even without other workloads
     groups = (
         group
         for group in evidence.remaining_groups
@@ -240,6 +242,7 @@ def _cannot_help_row(why: str) -> Row:
 
 def _blocks_itself(evidence: Evidence) -> bool:
     """Return whether only pods of the pod's own workload are in its way, and capacity is not."""
+    # The stages from NEIGHBOURS on are conflicts with other pods, CAPACITY and UNKNOWN.
     groups = [group for group in evidence.remaining_groups if group.stage >= FunnelStage.NEIGHBOURS]
     if any(group.stage is FunnelStage.CAPACITY for group in groups):
         return False

@@ -81,6 +81,7 @@ class RecentChange(Record):
         seconds = age_of(time, calendar)
         if seconds is None:
             return self
+        # Unless the current time is `known`, it is an estimate, and `seconds` a lower bound.
         if calendar.known or seconds >= _MIN_ESTIMATED_SECONDS:
             return replace(self, time=time, age=f"about {format_nearest(seconds)} ago")
         age = f"at least {format_roughly(seconds)} ago" if seconds >= _MINUTE else ""

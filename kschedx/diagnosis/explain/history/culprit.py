@@ -4,7 +4,8 @@ Each recent change is a *suspect*. A *trial* undoes suspects in a copy of the cl
 if the pod would then fit, or be admitted. The *culprit* is the smallest set of suspects that
 passes. It must stand out: in a busy pool, undoing any of twenty changes would free the room, and
 none is to blame. A *displacement* is the special case that other pods have preempted the pod's
-predecessor, or got its node just as it was replaced.
+predecessor, or got its node just as it was replaced. A change `suffices` if it is enough to undo it
+alone, and a suspect `is_own` if it is a change of the very workload that is being explained.
 """
 
 from collections.abc import Iterator, Sequence
@@ -164,7 +165,7 @@ def _trial_for(evidence: Evidence) -> UndoTrial | None:
     ):
         return None
     if evidence.gets_new_node or not evidence.remaining_groups:
-        return None
+        return None  # an autoscaler will help the pod, or no node has rejected it
     return FitTrial(evidence, workload, simulations.control_plane.scheduler_for(evidence.pod))
 
 
@@ -246,7 +247,7 @@ def _came_long_before(others: Sequence[Suspect], own_change: Suspect) -> bool:
 def _grown_daemons(suspects: Sequence[Suspect], cluster: ClusterView) -> Iterator[Suspect]:
     """Yield the changes that have made a DaemonSet's pods larger, reworded to give both sizes."""
     for suspect in suspects:
-        if suspect.added:
+        if suspect.added:  # the change has added pods, and not only modified existing ones
             continue
         earlier_pod = suspect.pods[0]
         if not is_one_per_node(earlier_pod):

@@ -38,6 +38,7 @@ _MAX_NODES: Final = 3
 
 def displacement_of(evidence: Evidence) -> Suspect | None:
     """Return the change by which other pods took the place of the pod's predecessor, or None."""
+    # Only a real pod that nodes reject can have lost its place, and no whole workload (`subject`).
     if evidence.subject is not None or not (evidence.pod_exists and evidence.remaining_groups):
         return None
     return _find_preemption(evidence) or _find_taken_place(evidence)
@@ -70,6 +71,7 @@ def _find_preemption(evidence: Evidence) -> Suspect | None:
 def _find_taken_place(evidence: Evidence) -> Suspect | None:
     """Return the pods that got a node just as the pod was replaced, if it fits without them."""
     cluster = evidence.cluster
+    # The pod must lack room, with no new node in sight. The test needs the function `replay_in`.
     if evidence.shortage is None or evidence.replay_in is None or evidence.gets_new_node:
         return None
     window = _time_of_replacement(evidence)
@@ -149,6 +151,7 @@ def _time_of_replacement(evidence: Evidence) -> tuple[str, str] | None:
     # A rollout that needs spare capacity keeps the old pod, so no place has been given up.
     if created is None or (workload is not None and workload.needs_spare_capacity):
         return None
+    # Anonymous pods, such as a ReplicaSet's, have random names, and so no claim of their own.
     has_inherited_claim = not kind.has_anonymous_pods and has_older_claim(pod, snapshot)
     is_in_rollout = workload is not None and _is_created_by_rollout(pod, workload, evidence)
     if not (pod.metadata.controller and (has_inherited_claim or is_in_rollout)):

@@ -3,7 +3,8 @@
 Such a change may be why a workload that used to run now gets no pods. Each is returned as a
 `Suspect`, which has the object as it was before, so that kschedx can test whether the pods would
 run without the change. Kubernetes keeps no earlier versions of these objects, so they are
-reconstructed from traces, such as the last applied manifest.
+reconstructed from traces, such as the last applied manifest. The `write` of an object's last change
+has its time and its field manager, and is None if nothing records them.
 """
 
 from collections.abc import Iterator

@@ -134,7 +134,9 @@ class NodeChanges(Record, dict=True):
                 status = replace(node.status, conditions=())
                 earlier = replace(node, spec=spec, status=status)
                 words = _for_any_number(f"became {trouble.description}")
-                yield _NodeChange(ChangeCode.FAILED, words, earlier, ManagerWrite("", time))
+                yield _NodeChange(
+                    ChangeCode.FAILED, words, earlier, ManagerWrite(manager="", time=time)
+                )
 
     def _cordon_changes(self, view: NodeView) -> Iterator[_NodeChange]:
         """Yield the change if the node was cordoned in the period."""

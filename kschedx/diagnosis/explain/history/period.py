@@ -58,6 +58,7 @@ class Period(Record):
         snapshot = cluster.snapshot
         calendar = cluster.calendar
         pods = active_pods(pods_of(snapshot, workload))
+        # Go by the workload's revisions, or else by a CronJob's runs, or else by the Ready pods.
         if revisions := revisions_of(workload, snapshot):
             revision = _last_working_revision(workload, revisions, pods, snapshot)
             since = revision and revision.metadata.creation_timestamp
@@ -142,7 +143,7 @@ def _last_working_revision(
     is_rolling_out = bool(progress_reasons) or (
         isinstance(workload, Rollable) and workload.is_rolling_out
     )
-    if older and is_rolling_out:
+    if older and is_rolling_out:  # the newest revision has not worked yet
         return previous_revision(workload, snapshot)
     if ready_pods or any(_has_had_predecessor(pod, newest, snapshot) for pod in pods):
         return newest

@@ -129,7 +129,7 @@ class WorkloadChanges(Record):
         snapshot = self.cluster.snapshot
         scaler = scaler_of(ObjectIdentity.of(workload), snapshot)
         if scaler is None or not scaler.minimum <= workload.replicas <= scaler.maximum:
-            return ""
+            return ""  # an autoscaler sets no number outside its own range
         from kschedx.model.cluster.scaler_measures import deciding_measure, scaler_status_of
 
         scaled_at = scaler_status_of(scaler, snapshot).scaled_at
@@ -148,7 +148,7 @@ class WorkloadChanges(Record):
         runs = runs_as_revisions(workload, snapshot)
         revisions = runs or revisions_of(workload, snapshot)
         if earlier is None or earlier is revisions[0]:
-            return None
+            return None  # no revisions were read, or the newest one, which comes first, has worked
         old = template_of_revision(earlier)
         new = runs[0].template if runs else workload.template
         changes = template_changes(old, new)

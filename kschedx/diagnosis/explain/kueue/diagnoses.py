@@ -5,6 +5,10 @@ Kueue would decide now, as computed by kschedx, and `had_quota` there says wheth
 has granted quota already. A class then words the answer: a `reason` for the headline, labelled
 `rows`, and an `outlook` on what happens if nobody acts. `ADMISSION_DIAGNOSES` is at the end of the
 file.
+
+In the evidence, `waits` means that the Workload has no quota even after kschedx's computation.
+`pending` is about a pod that Kueue has released and that has no node, and `shortfalls` is the quota
+that the Workload lacks. The verdict's `behind` is the key of the Workload that it waits behind.
 """
 
 from collections.abc import Iterable, Iterator
@@ -256,7 +260,8 @@ class EvictsOthers(AdmissionDiagnosis):
         if evidence.shortfalls:
             yield from quota_rows(evidence)
         yield Row(Label.PREEMPTION, "an evicted workload loses its pods, and goes back in line")
-        # `admitted_later` costs further replays, for which an overview of all jobs has no time.
+        # `admitted_later` says whether this Workload gets the freed quota. It costs further
+        # replays, for which an overview of all jobs (`reuses_attempts`) has no time.
         if not (evidence.kueue.reuses_attempts or evidence.admitted_later):
             yield Row(Label.THEN, "another workload takes the freed quota first", is_replayed=True)
 

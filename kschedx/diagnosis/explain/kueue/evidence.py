@@ -4,6 +4,11 @@ They come from the *replay*, in which kschedx computes what Kueue would decide, 
 whether the job's pods would get nodes. A *misfit* is a reason why a pod set does not get a
 ResourceFlavor, and a *shortfall* is a misfit for lack of quota. An *account* is the quota of one
 ClusterQueue for one flavor and resource. A Workload's key is "namespace/name".
+
+A verdict's `had_quota` says whether the real Kueue has granted quota already. An `obstacle` of None
+means that nothing stops the admission. A shortfall's `earlier` is what the Workload's earlier pod
+sets take of the same quota. `kueue.reuses_attempts` is set in an overview of all jobs, which has no
+time for further replays.
 """
 
 from __future__ import annotations

@@ -121,6 +121,7 @@ def why_no_workload(evidence: AdmissionEvidence) -> tuple[str, str, Prerequisite
 
     frameworks = evidence.kueue.replay.settings.integrations.frameworks
     integration = queued.integration
+    # `suspends` means that Kueue holds this kind back by suspending it, and not by gating its pods.
     waits_suspended = integration.suspends and not queued.pods
     if waits_suspended and frameworks and integration.framework not in frameworks:
         remedy = f"Add {integration.framework} to integrations.frameworks in Kueue's settings"

@@ -155,7 +155,7 @@ class NodeCheck(Record):
             elif number >= 0:
                 attempt = scheduler.attempt(view, cluster)
                 if attempt.held is not None or decision_of(attempt).unknown_reason:
-                    return None
+                    return None  # the scheduler does not try the pod, or its result is unknown
                 scale_up = self.scale_up and self.scale_up(cluster.with_waiting(view))
                 evidence = Evidence(attempt, cluster, replay_autoscaler=scale_up, planned=True)
                 return NodeFit(len(pods), number, evidence)

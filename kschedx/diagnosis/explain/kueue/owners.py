@@ -4,6 +4,9 @@ A user asks about `job/train` or about a gated pod, but Kueue records its decisi
 object with a generated name. A `QueuedJob` joins the job, its Workload and its pods, and
 `QueuedJobIndex` finds them all in a snapshot of the cluster. `KueueWorkload` is Kueue's object,
 while the class `Workload` is kschedx's base class for Jobs, Deployments and the like.
+
+An `Integration` says how Kueue manages one kind. If it `suspends`, Kueue holds back the whole
+object, as with a Job. Otherwise it gates each pod, as with a Deployment.
 """
 
 from collections.abc import Iterator, Sequence

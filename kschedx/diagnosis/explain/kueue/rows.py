@@ -3,7 +3,9 @@
 A row is one labelled line of an answer, such as "Needs: 8 GPUs of flavor a100". The evidence holds
 kschedx's replay, which computes what Kueue would decide. A "misfit" is a reason why a pod set does
 not get a ResourceFlavor. A "shortfall" is a misfit for lack of quota: the quota is either in use
-(`QuotaInUse`), or too small even when it is all free (`AboveMaximum`).
+(`QuotaInUse`), or too small even when it is all free (`AboveMaximum`). Its `earlier` is what the
+job's earlier pod sets take of the same quota. An "account" is the quota of one ClusterQueue for one
+flavor and resource.
 """
 
 from collections import Counter
@@ -90,7 +92,7 @@ def _describe_borrowing_limit(evidence: AdmissionEvidence) -> str:
     if not cohort:
         return ""
     limit = account.borrowing_limit
-    used = account.used if is_in_use else 0
+    used = account.used if is_in_use else 0  # `AboveMaximum` is judged as if all quota were free
     if limit is not None and used + shortfall.earlier + shortfall.request > account.nominal + limit:
         return f"its borrowingLimit is {evidence.unit(shortfall).amount(limit)}"
     if limiting_queues := evidence.withholding_queues(shortfall):

@@ -4,6 +4,11 @@ What a pod waits for is a "need", such as a volume from `ebs.csi.aws.com`. Its "
 component that should provide it, such as that driver's controller. Kubernetes records no such link,
 so `find_actor` ranks the cluster's "programs" (workloads with their pods) by Leases, events,
 well-known names and similar words. It then looks at the pods of the best match.
+
+`known` is the actor's entry in the table of well-known products, and its `pods` is a pattern for
+the names of that product's pods. A need's `duty` describes the work that is needed. An "agent" is
+an actor that needs a pod on each node (`per_node`). The certainty of a match is, from high to low,
+`SEEN`, `PROBABLE` or `POSSIBLE`.
 """
 
 import enum
@@ -231,7 +236,7 @@ def _with_state(actor: Actor, waiting_pod: Pod, cluster: ClusterView) -> Actor:
     if not pods and is_stand_in and waiting_pod.key == f"{program.namespace}/{program.name}":
         return replace(actor, includes_waiting_pod=True)
     if actor.includes_waiting_pod or not cluster.snapshot.read(Pod, program.namespace):
-        return actor
+        return actor  # its state stays UNKNOWN: the missing pod may be the waiting one, or unread
     actor = replace(actor, pod=next(iter(pods), None), node=need.nodes[0] if nodes_in_need else "")
     if program.workload and program.workload.one_per_node:
         daemon_nodes = DaemonNodeFilter.of(program.workload)
@@ -318,6 +323,7 @@ def _search_by_name(actor: Actor, waiting_pod: Pod, snapshot: Snapshot) -> Itera
         else:
             continue
         has_role_word = any(has_word(program.name, word) for word in role_words)
+        # In place of an agent, a program of the wrong kind needs a role word or a sure match.
         if has_right_kind or has_role_word or not should_be_per_node or certainty is Certainty.SEEN:
             role_score = (2 if has_right_kind else 0) + int(has_role_word)
             yield _Match(program, certainty, role_score, word_score)

@@ -223,6 +223,7 @@ def _lead_about_broken_program(
 
 def actor_title(actor: Actor, program: Program) -> str:
     """Return the well-known name of an actor, or else that of its workload."""
+    # Of the well-known products, only those that elect a leader with a Lease go by their name.
     is_well_known = actor.known.lease and actor.certainty is Certainty.SEEN
     return actor.known.name if is_well_known else program.title()
 
@@ -236,7 +237,7 @@ def _lead_about_broken_pod(
     subject = f"pod {pod.key}{actor.on_node}"
     lead_with_row = partial(_lead_about_broken_program, actor, program, evidence, fault.state)
     row = Row.of(Label.FOUND, fault.clause(subject))
-    has_crashed = bool(fault.container)
+    has_crashed = bool(fault.container)  # a fault names a container only if that crashes
     if has_crashed or not pod.pending:
         lead = lead_with_row(row)
         age = evidence.seconds_since(pod.metadata.creation_timestamp)
@@ -246,7 +247,7 @@ def _lead_about_broken_pod(
     followed = follow(pod)
     if followed is None:
         return lead_with_row(row)
-    if isinstance(followed, str):  # "circle"
+    if isinstance(followed, str):  # "circle": that pod is already being investigated
         return replace(lead_with_row(row), code=CIRCLE, in_headline=False)
     # A state such as "cannot pull its image" says enough, but "is Pending" calls for a reason.
     adds_reason = fault.state == IS_PENDING and followed.is_sure
@@ -316,7 +317,7 @@ def _lead_about_missing_pod(
             row = _cause_row(f"{name} has no pod", followed.lead)
             return _with_diagnosis_behind(make_lead(no_pod, row), followed, in_headline=True)
         lead = make_lead(no_pod, Row(Label.FOUND, f"{name} {no_pod}", is_detail=True))
-    if actor.need.certain:
+    if actor.need.certain:  # the nodes are meant to have the actor's pod
         return lead
     # The actor may avoid these nodes on purpose, so the lead is only a doubt.
     doubt = Row(Label.UNSURE, f"{lead.message}, which may be the cause")

@@ -172,7 +172,7 @@ def leads_from_comparisons(evidence: Evidence, diagnosis: Diagnosis) -> Iterator
 
     pod = evidence.pod
     progress = evidence.progress
-    if progress is not None:
+    if progress is not None:  # the pod is Pending on a node
         is_stuck = not progress.is_starting_normally
     else:
         is_stuck = not pod.ready and not pod.terminal
@@ -443,10 +443,12 @@ def _leads_about_waiting_rollout(owner: Templated | None, evidence: Evidence) ->
     snapshot = evidence.snapshot
     resource = operator_of_pod(pod, snapshot)  # the custom resource, such as a Kafka
     resource = resource and whole_resource(resource, pod)
+    # `REPLACEMENTS` says how the operators that kschedx knows replace their pods.
     replacement = resource and REPLACEMENTS.get((resource.group, resource.kind))
     if not (resource and replacement) or describe_pause(resource, pod.namespace, snapshot):
         return
     if owner is not None:
+        # The pod must be of the newest revision, in a rollout that is to replace all old pods.
         is_rolled_out = (replacement.deletes_pods or owner.replaces_pods) and not owner.partition
         newest = owner.newest_revision
         if not (is_rolled_out and newest and pod.labels.get(REVISION_LABEL) == newest):

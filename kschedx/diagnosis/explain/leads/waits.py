@@ -3,7 +3,8 @@
 Each result is a `Need`: a decision of the scheduler, a preemption, a new node from an autoscaler,
 or work of an agent on a node. For example, if only the taint `node.cilium.io/agent-not-ready` keeps
 the pod off a node, the pod needs an agent to remove that taint. The caller then checks whether the
-responsible component works.
+responsible component works. A need's `waited` is for how many seconds it has been unmet. It is not
+`certain` if the component may have a good reason not to act.
 """
 
 import re
@@ -54,6 +55,7 @@ def general_needs(evidence: Evidence) -> Iterator[Need]:
     if situation is Situation.PREEMPTION_WILL_HELP:
         yield Need(NeedKind.EVICTION, scheduler, waited=_seconds_preemption_was_possible(evidence))
     elif evidence.waited_seconds and is_untried and evidence.attempt.held is None:
+        # A pod that is `held`, as by a gate, is not meant to be tried yet.
         yield Need(NeedKind.DECISION, scheduler, waited=evidence.waited_seconds, certain=False)
     if situation in LACKS_A_NODE:
         if not evidence.ignores_autoscaler:
@@ -86,6 +88,7 @@ def _needs_for_new_node(evidence: Evidence) -> Iterator[Need]:
     scale_up = evidence.scale_up
     waited = evidence.waited_seconds
     if scale_up is not None:
+        # `overdue` means that the autoscaler should have begun to add the node long ago.
         if scale_up.overdue or scale_up.adds:
             yield Need(NeedKind.NODE, scale_up.autoscaler, waited=waited if scale_up.overdue else 0)
         elif scale_up.undecided or scale_up.retries or (scale_up.node and scale_up.node.starting):

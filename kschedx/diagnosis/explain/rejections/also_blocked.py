@@ -173,7 +173,7 @@ def also_blocked(
         node_count=len(cluster.nodes),
         error=hypothetical.error,
     )
-    if rules is None:
+    if rules is None:  # the scheduler would end in an error, so no node can be checked
         return result
     try:
         by_node = rules.traces(cluster, every=True)
@@ -184,6 +184,7 @@ def also_blocked(
     return replace(
         result,
         feasible=tuple(trace.node for trace in traces if trace.outcome is FilterResult.FITS),
+        # The outcomes above NOT_CHECKED are definite rejections.
         refusing_count=sum(trace.outcome > FilterResult.NOT_CHECKED for trace in traces),
         blockers=node_blockers,
         combinations=combinations,

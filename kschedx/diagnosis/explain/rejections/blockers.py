@@ -231,6 +231,7 @@ def blockers(
         deciding_keys = tuple(dict.fromkeys(key for key, _, _ in certain or causes))
         if len(deciding_keys) > 1:
             groups_by_combination.setdefault(deciding_keys, []).append(group)
+        # UNSCHEDULABLE is the outcome of a cause that evictions might remove.
         is_evictable = {cause.outcome for _, _, cause in certain} == {FilterResult.UNSCHEDULABLE}
         for key, plugin, cause in causes:
             is_only_cause = deciding_keys == (key,)

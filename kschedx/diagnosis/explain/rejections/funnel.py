@@ -263,7 +263,7 @@ def funnel_of(
     A node that lacks several resources is counted under `resource`, if that is one of them.
     """
     if attempt.held is not None or attempt.prefilter is not None or attempt.error:
-        return Funnel()
+        return Funnel()  # the pod is not tried, is rejected before any node, or meets an error
     cluster = target_pools.cluster
     unavailable = set[str]()  # cordoned or unhealthy, but counted under another cause
     parts: dict[_GroupKey, list[tuple[AlikeNodes, Mapping[str, Cause]]]] = {}
@@ -318,7 +318,7 @@ def resource_changes_funnel(
 ) -> bool:
     """Return whether `funnel_of` may count a node differently if it is given this resource."""
     main_causes = partial(_main_causes, attempt, cluster, recoverable)
-    return main_causes(resource) != main_causes("")
+    return main_causes(resource) != main_causes(resource="")
 
 
 def _main_causes(

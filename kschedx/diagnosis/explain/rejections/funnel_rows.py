@@ -273,6 +273,7 @@ def phrased_groups(
     """
     causes_by_wording: dict[tuple[FunnelStage, str, tuple[Predicate, ...]], dict[str, Cause]] = {}
     for group in groups:
+        # The stages after STATE are about other pods or capacity, or were not checked.
         unavailable = evidence.funnel.unavailable if group.stage > FunnelStage.STATE else ()
         main = predicate_for(group, evidence)
         if group.causes.keys().isdisjoint(unavailable):
@@ -434,6 +435,7 @@ def _describe_labels(
     if rule.operator not in ("In", "Exists"):
         return _do(f"not meet its rule {describe_requirement(rule)}")
     node_values = {evidence.cluster.nodes[node].labels.get(rule.key) for node in group.nodes}
+    # `found` is the first node's own value of the label.
     if len(node_values) == 1 and rule.found and all(rule.values):
         needed = join_few_names(rule.values, "or")
         return _have(f"{rule.key}={rule.found} instead of {needed}")

@@ -109,7 +109,7 @@ def node_report(
         error=hypothetical.error,
     )
     rules = hypothetical.rules
-    if rules is None:
+    if rules is None:  # the scheduler would end in an error, so no rule can be checked
         return report
     try:
         trace = rules.trace(node)

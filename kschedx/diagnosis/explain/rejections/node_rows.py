@@ -2,8 +2,10 @@
 
 An answer's first sentence names one cause. These rows add why the other usable nodes reject the
 pod, and why the pod cannot go to a node that has room. They are made from the "funnel", which
-groups the nodes by their main cause. Its part `left` has the nodes that no label, taint or other
-permanent cause rules out. "Foreign" nodes are in pools that the pod is not meant for.
+groups the nodes by their main cause. Its `remaining_groups` has the nodes that no label, taint or
+other permanent cause rules out, and `excluded` has the rest. A group with the stage `STATE` has
+cordoned, unhealthy or otherwise unavailable nodes. "Foreign" nodes are in pools that the pod is not
+meant for.
 """
 
 from collections.abc import Collection, Iterable, Iterator, Sequence
@@ -43,12 +45,12 @@ def node_rows(evidence: Evidence, covered: Collection[str] = ()) -> Iterator[Row
     """Yield why the nodes that the pod may use reject it, and why it cannot use one with room.
 
     `covered` names the nodes that the answer explains elsewhere. If it is empty, all nodes in
-    `evidence.left` count as covered, provided that they have the same kind of cause.
+    `remaining_groups` count as covered, provided that they have the same kind of cause.
     """
     funnel = evidence.funnel
     usable_groups = evidence.remaining_groups
     if not usable_groups or usable_groups[0].stage.permanent:
-        return
+        return  # no node rejects the pod, or there is none that it may use
     if not covered and _have_one_cause(usable_groups):
         covered = funnel.remaining_nodes
     nodes = {*funnel.remaining_nodes, *_unavailable_nodes(evidence)}.difference(covered)
@@ -84,7 +86,7 @@ def rows_beside_obstacle(nodes: Collection[str], evidence: Evidence) -> Iterator
 
 
 def excluded_rows(evidence: Evidence) -> Iterator[Row]:
-    """Yield why the nodes outside `funnel.left` reject the pod.
+    """Yield why the nodes outside `remaining_groups` reject the pod.
 
     Foreign nodes are left out, and so are the nodes that a pod pinned by name cannot use.
     """
@@ -106,7 +108,7 @@ def _row(text: str) -> Row:
 
 
 def _unavailable_nodes(evidence: Evidence) -> Collection[str]:
-    """Return the cordoned or unhealthy nodes outside `funnel.left` that the rows should mention.
+    """Return the cordoned or unhealthy nodes outside `remaining_groups` that the rows mention.
 
     If they are few compared with the usable nodes, only those count whose main cause is that they
     are unavailable. But if the answer is about unavailable nodes, all count, so that its list of

@@ -3,7 +3,7 @@
 Pasted output of `kubectl describe pod` does not show the pod's affinity, for example. kschedx's
 simulation of the scheduler, the "replay", may then be wrong. It is trusted mainly if it gives the
 same reasons as the message that the real scheduler has recorded in the pod. Otherwise, `gap_in`
-returns a `InputGap`, which tells the user what is missing.
+returns an `InputGap`, which tells the user what is missing.
 """
 
 import re
@@ -148,6 +148,7 @@ def gap_in(attempt: Attempt, snapshot: Snapshot) -> InputGap | None:
             f"and the message counts {parsed.node_count}"
         )
         return InputGap(OTHER_NODES, text)
+    # The affinity comes first in `lacks` only if the pod's other main fields are all known.
     if lacks[0] == AFFINITY and _matches_no_node(recorded) and has_all_node_fields(snapshot):
         text = f"the input lacks {AFFINITY}, so it does not show which rule the nodes fail"
         return InputGap(lacks, text, matches_no_node=True)

@@ -37,6 +37,7 @@ _NAMELESS_REASONS: Final = (
     r"node\(s\) (?:were|had) (?:not ready|(?:memory|disk|pid) pressure|unavailable network)",
     r"node\(s\) didn't satisfy plugin\(s\) \[NodeAffinity\]",
     r"pod has unbound (?:immediate )?PersistentVolumeClaims",
+    # The other known reasons count too, unless their pattern has a wildcard for a name.
     *(pattern for pattern, _, _ in MEANINGS if not re.search(r"\\[Sw]|\.[*+]", pattern)),
 )
 """The patterns of the reasons that consist of fixed words, and so contain no private names."""
@@ -172,7 +173,8 @@ def recorded_message(pod: Pod) -> RecordedMessage | None:
     recorded_at = condition.last_transition_time or ""
     parsed = parse_fit_error(text)
     if parsed is None:  # the whole message is one reason, without any number of nodes
-        return RecordedMessage(text, recorded_at, 0, (_translate_reason(text.rstrip("."), 0),), "")
+        whole = _translate_reason(text.rstrip("."), nodes=0)
+        return RecordedMessage(text, recorded_at, node_count=0, reasons=(whole,), preemption="")
     counts = parsed.reasons or {parsed.prefilter: parsed.node_count}
     reasons = [
         _translate_reason(reason_text, nodes)

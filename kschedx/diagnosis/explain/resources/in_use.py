@@ -53,7 +53,7 @@ def measured_use_rows(
         if row := _row_on_own_workload(replicas, resource, shortage, evidence):
             workload_rows.append(row)
     yield from workload_rows
-    if shortage.too_small:
+    if shortage.too_small:  # the pod would not fit even without the other workloads
         return
 
     # If the old requests would still fit, their increase is the cause, and not other workloads.

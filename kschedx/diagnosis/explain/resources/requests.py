@@ -128,6 +128,7 @@ def resource_request(pod: PodView, resource: str) -> ResourceRequest:
             containers_total = init_total
             init_container = init_parts[0].name
     pod_level = spec.resources.requests if spec.resources is not None else {}
+    # `accounting.pod_level` says whether this scheduler counts spec.resources at all.
     if pod.accounting.pod_level and resource in pod_level and supported_at_pod_level(resource):
         pod_amount = scheduler_amount(resource, pod_level[resource])
         parts = [RequestPart(PartKind.POD_LEVEL, "", pod_amount)]
@@ -270,7 +271,7 @@ def request_origins(pod: Pod, resource: str, snapshot: Snapshot) -> list[Request
         origin = partial(RequestOrigin, container=container.name, before=before, after=after)
         # If the template may have changed since the pod was made, a difference proves nothing. It
         # then takes other evidence, such as a well-known sidecar's name or an annotation.
-        is_added = in_template is None and template_containers
+        is_added = in_template is None and bool(template_containers)  # empty: template unknown
         if is_added and (is_template_current or container.name in INJECTOR_OF):
             origins.append(origin(Source.INJECTED_CONTAINER, container.name))
         elif vpa_updates.has_set_request(pod, container.name, resource):
@@ -282,7 +283,7 @@ def request_origins(pod: Pod, resource: str, snapshot: Snapshot) -> list[Request
             origins.append(origin(Source.LIMIT_RANGE, names[0] if len(names) == 1 else ""))
         elif is_template_current:
             is_autopilot = AUTOPILOT_ADJUSTMENT in pod.metadata.annotations
-            origins.append(origin(Source.AUTOPILOT if is_autopilot else Source.ADMISSION, ""))
+            origins.append(origin(Source.AUTOPILOT if is_autopilot else Source.ADMISSION, name=""))
     return origins
 
 

@@ -6,6 +6,10 @@
 
 `evidence` is what kschedx knows about the pod. Its `shortage` says which resources are short on
 which nodes, and its `unit` formats all amounts of a resource alike. Start with `room_rows`.
+
+A shortage's `short_everywhere` has the resources that all of its nodes lack, and `resource` is the
+scarcest. It is `too_small` if every node would lack room even with only its DaemonSets' pods. Its
+`others` are the usable nodes that reject the pod for another cause.
 """
 
 from collections import Counter

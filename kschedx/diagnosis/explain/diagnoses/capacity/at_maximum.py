@@ -119,6 +119,7 @@ class NoPodSlot(LacksRoom):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         shortage = evidence.shortage
+        # Pod slots must be the scarcest resource, and be used up on all nodes that lack room.
         if shortage is None or shortage.resource != PODS or not shortage.short_everywhere:
             return None
         node = evidence.cluster.nodes[shortage.closest_node]
@@ -167,7 +168,7 @@ class NoPodSlot(LacksRoom):
             slots = f"{len(holders.pods)} of {holders.total} slots{where}"
             yield Row(Label.USED_BY, f"pods {holders.description} ({slots})")
         daemon_count = sum(is_one_per_node(pod.pod) for pod in node.pods)
-        if daemon_count and daemon_count * 2 >= self.limit:
+        if daemon_count and daemon_count * 2 >= self.limit:  # they hold at least half of the slots
             slots = f"{daemon_count} of {self.limit} slots on {node.name}"
             yield Row(Label.USED_BY, f"DaemonSets and static pods ({slots})")
 

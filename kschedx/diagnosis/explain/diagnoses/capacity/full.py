@@ -5,6 +5,9 @@
 the scarcest one. A class's `describe_lack` is the clause for the answer's first sentence, such as
 "all 3 nodes have too little free cpu", and `shared_reason` is that for a list of many pods. `rows`
 are the labelled lines of the answer, and `remarks` are extra sentences for --details.
+
+A shortage's `short_everywhere` has the resources that all of its nodes lack. It is `too_small` if
+every node would lack room even with only its DaemonSets' pods.
 """
 
 from collections import Counter
@@ -87,6 +90,7 @@ class RoomReserved(LacksRoom):
         pod = evidence.attempt.pod
         cluster = evidence.cluster
         node = cluster.nodes.get(pod.pod.status.nominated_node_name)
+        # A pod with a `placement` has a node already, so its nomination no longer counts.
         if node is None or not evidence.replayed or evidence.placement or pod.terminating:
             return
         # A nomination keeps the room only from pods of the same or a lower priority.
@@ -150,6 +154,7 @@ class PreemptionRefused(LacksRoom):
         by_hand = evidence.what_if.by_hand
         if shortage is None or by_hand is None or by_hand.nodes[0] not in shortage.nodes:
             return None
+        # Waiting is worth it if a preemption or an autoscaler will get the pod a node anyway.
         if is_worth_waiting(evidence) or evidence.situation is not Situation.PREEMPTION_BY_HAND:
             return None
         if evidence.preemption and evidence.preemption.verdict is PreemptionVerdict.NOT_CHECKED:

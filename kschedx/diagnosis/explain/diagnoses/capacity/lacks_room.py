@@ -117,15 +117,16 @@ class LacksRoom(Diagnosis):
         refusal = self.why_no_new_node(evidence)
         if not refusal:
             return lack
-        if shortage_of(
-            evidence
-        ).others:  # `describe_lack` has two clauses already, so use a shorter one
+        # With `others`, `describe_lack` has two clauses already, so use a shorter one.
+        if shortage_of(evidence).others:
             return f"no usable node has room for it, and {refusal}"
         return f"{lack}, and {refusal}"
 
     def why_no_new_node(self, evidence: Evidence) -> str:
         """Return a clause on why the autoscaler adds no node; empty if that is not the problem."""
         scale_up = evidence.scale_up
+        # The autoscaler's own event may blame a `taint`, or a `mismatch`: requirements of the pod
+        # that no node group meets. Both are words, and empty if the event does not say so.
         if scale_up is not None and scale_up.event is not None and scale_up.event.taint:
             return f"{scale_up.autoscaler} adds no node because of {scale_up.event.taint}"
         if scale_up is not None and scale_up.event is not None and scale_up.event.mismatch:
@@ -160,6 +161,7 @@ class LacksRoom(Diagnosis):
 
     def short_resource(self, evidence: Evidence) -> tuple[str, str] | None:
         shortage = shortage_of(evidence)
+        # List no users for pod slots, for nodes that are too small anyway, or if there is only one.
         if self.resource == PODS or shortage.too_small or _has_one_user(shortage, evidence):
             return None
         return shortage.closest_node, self.resource

@@ -5,6 +5,10 @@ the workload's other pods run with less. `RequestRaised` blames a VerticalPodAut
 LimitRange or a webhook. Both read `evidence.shortage`, which says what the pod's nodes lack. Their
 `describe_lack` is the clause for the answer's first sentence, and `shared_reason` that for a list
 of many pods. Amounts are in millicores for cpu, and in bytes for memory.
+
+A shortage's `short_everywhere` has the resources that all of its nodes lack, and its `others` the
+usable nodes that reject the pod for another cause. It is `too_small` if every node would lack room
+even with only its DaemonSets' pods, and `exceeds_all` asks the same about one resource.
 """
 
 from collections.abc import Iterator, Sequence
@@ -219,6 +223,7 @@ class PodTooLarge(LacksRoom):
         pod = evidence.pod
         snapshot = evidence.snapshot
         workload = rollable_owner(pod, snapshot)
+        # Requests that a VerticalPodAutoscaler has set do not show what the author meant.
         if workload is None or VpaUpdates.of(pod).autoscaler or self.requested <= self.usable:
             return None
 

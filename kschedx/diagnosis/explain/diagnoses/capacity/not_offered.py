@@ -193,6 +193,7 @@ class ResourceMissing(LacksRoom):
         return evidence.actor(need)
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
+        # The plugin is no suspect if the name is wrong, or if the pod will get a node by waiting.
         if (
             is_extended_resource(self.resource)
             and not self.similar
@@ -225,7 +226,7 @@ class ResourceMissing(LacksRoom):
             )
 
     def describe_lack(self, evidence: Evidence) -> str:
-        if shortage_of(evidence).others:
+        if shortage_of(evidence).others:  # some usable nodes reject the pod for another cause
             return describe_nodes_without_room(
                 evidence, f"has no {self.resource}", f"have no {self.resource}"
             )

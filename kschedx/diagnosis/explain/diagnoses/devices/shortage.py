@@ -4,6 +4,10 @@ The pod asks for devices, such as GPUs, through Dynamic Resource Allocation (DRA
 cases, which are tried in this order: no driver publishes such devices, other claims hold them, or
 they do not suit the claim. `evidence` holds the result of replaying the scheduler for the pod.
 A diagnosis words that result as a `reason` for the headline, and as labelled `rows` below it.
+
+A request's findings count the devices of one node: `matching_count` suit the request, `free` of
+them can be allocated, and `missing` more are needed. `count` is the number that the pod requests,
+or None if it asks for all matching devices.
 """
 
 from collections.abc import Iterable, Iterator
@@ -344,6 +348,7 @@ class UnsuitableDevices(Diagnosis):
                 return f"the {wanted_devices} need the feature gate {gate}, {gate_state}"
             case NotSelected():
                 return f"the selector of its claim excludes {quantifier} {wanted_devices}"
+            # Without an obstacle, it may be that no node has as many devices as the pod requests.
             case None if shortage.most_devices_per_node < (shortage.request.count or 0):
                 return f"{no_node_phrase(evidence)} has {shortage.request.describe_request()}"
         if obstacle is None and shortage.request.missing:

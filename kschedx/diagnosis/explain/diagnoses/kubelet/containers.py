@@ -5,7 +5,9 @@ class is one explanation, and its `of` returns None if that explanation does not
 
 `of` reads a `StartProgress`, which sums up the pod's status and events. Its `symptom` is the error
 of a container, or else the event about a volume or the sandbox. kschedx looks for known phrases in
-that message, and each phrase has a `Meaning`, such as `RATE_LIMITED`.
+that message, and each phrase has a `Meaning`, such as `RATE_LIMITED`. The progress's `container` is
+the one that fails, or else the init container that runs. A pod `is_starting_normally` if it got its
+node only recently, and nothing shows a problem.
 """
 
 from collections.abc import Iterator
@@ -266,7 +268,7 @@ class MissingConfiguration(PlacedDiagnosis):
     def reason(self, evidence: Evidence) -> str:
         if symptom_of(evidence).is_stale(evidence.cluster.calendar):
             # The object may exist by now, so report only the old error and its age.
-            return failure_clause("", evidence)
+            return failure_clause(failure="", evidence=evidence)
         if self.lacks_key:
             key = f"the key {self.key}" if self.key else "a key"
             return f"{self._describe_object()} lacks {key}"

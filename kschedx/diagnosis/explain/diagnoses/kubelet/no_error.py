@@ -4,6 +4,10 @@ The node may be down, the pod may simply be new, or the kubelet may not have pic
 `NotStarted` is the answer if nothing else applies. Each class has a method `of`, which returns None
 unless the diagnosis applies. It reads a `StartProgress`, which sums up the pod's status, its events
 and the state of its node.
+
+The progress's `container` is the one that fails, or else the init container that runs. Its
+`setup_failure` is an event about the volumes or the sandbox, and `seconds` is the time since the
+pod got its node. `node_down` means that the node is gone or has stopped reporting.
 """
 
 from collections.abc import Iterator

@@ -247,7 +247,8 @@ class HasANode(Diagnosis):
         if MIRROR_POD_ANNOTATION in evidence.pod.metadata.annotations:
             yield Row(Label.FOUND, "a static pod, which the kubelet runs without the scheduler")
         elif placement is not None and placement.node_known and not placement.drift_unknown:
-            # `NoLongerFits` is tried first, so the recheck against the node has found nothing.
+            # The pod could be rechecked against its node. That has found nothing, or else
+            # `NoLongerFits`, which is tried first, would have applied.
             text = "it would still fit there if it were scheduled again"
             yield Row(Label.NODES, text, is_detail=fault is not None)
 

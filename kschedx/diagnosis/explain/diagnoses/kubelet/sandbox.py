@@ -62,7 +62,7 @@ class VolumeNotMounted(PlacedDiagnosis):
     @classmethod
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
         event = _blocking_event(progress, VOLUME_EVENTS)
-        # If a pod lists the same claim under two volume names (`progress.repeated`), the kubelet
+        # If a pod lists the same claim under two volume names (`repeated_claim`), the kubelet
         # waits forever. Newer kubelets do that without an event.
         if event is None and (progress.is_starting_normally or not progress.repeated_claim):
             return None

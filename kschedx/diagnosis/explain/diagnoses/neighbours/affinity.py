@@ -97,6 +97,7 @@ class PartnerPending(Diagnosis):
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         outlook = super().outlook(evidence)
+        # STAYS means "it will not fix itself", which is certain only if both wait for each other.
         if outlook == STAYS and not self.mutual:
             return waiting_outlook("such a pod has a node")
         return outlook
@@ -184,6 +185,7 @@ def unmatched_affinity(evidence: Evidence) -> PodAffinityNotMet | None:
         return None
     for group in groups:
         for cause in evidence.causes.by_node[group.nodes[0]]:
+            # `elsewhere` is set if a matching pod runs in another topology domain.
             if isinstance(cause, PodAffinityNotMet) and not cause.elsewhere:
                 return cause
     return None
@@ -198,9 +200,8 @@ def partner_in_other_namespace(evidence: Evidence) -> str:
     cluster = evidence.cluster
     for node in cluster.nodes.values():
         for pod in node.select(term.selector):
-            if not term_selects_pod(
-                term, pod, cluster
-            ):  # the labels match, so the namespace does not
+            # The labels match. So if the term does not select the pod, its namespace is wrong.
+            if not term_selects_pod(term, pod, cluster):
                 return pod.key
     return ""
 
@@ -249,7 +250,7 @@ def _possible_typos(pod: Pod, cluster: ClusterView) -> list[tuple[str, str, str]
             correction = find_label_correction(requirement, pods_in_scope)
             if correction is None:
                 continue
-            if correction.value:
+            if correction.value:  # the label's value is misspelt; otherwise its key is
                 wrong_value = likely_intended_name(correction.value, requirement.values)
                 typos.append(("label", wrong_value, correction.value))
             else:

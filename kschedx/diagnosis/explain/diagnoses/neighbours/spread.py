@@ -3,7 +3,8 @@
 For example, maxSkew 1 allows the next replica only in zone b, whose only node is cordoned. Messages
 call a constraint a "spread rule". A *domain* is one value of its topology key, such as one zone.
 `evidence` holds the result of replaying the scheduler for the pod, in which `SkewTooLarge` is the
-cause on each node that the constraint rules out.
+cause on each node that the constraint rules out. In that cause, `domains` is the number of domains,
+and `minimum` the number of matching pods in the emptiest one, `minimum_domain`.
 
 Each `recognize` returns None unless its diagnosis applies. *Remarks* are extra facts for
 `--details`, which are collected even if the pod gets another diagnosis.
@@ -149,7 +150,7 @@ def remark_on_emptiest_domain(
         node_causes = causes_by_node.get(node.name, ())
         other_causes.append([cause for cause in node_causes if not isinstance(cause, SkewTooLarge)])
     if not nodes or not all(other_causes):
-        return
+        return  # the remark needs every node of the domain to reject the pod for another cause
 
     constraints = _constraints_with_key(pod.pod, skew.topology_key)
     taint_policies = {constraint.node_taints_policy or "Ignore" for constraint in constraints}

@@ -83,6 +83,7 @@ class AddedNodeRule(Diagnosis):
             has_known_source = bool(annotation or runtime_class)
             if not has_known_source and not _is_changed_at_admission(owner, evidence):
                 continue
+            # Blame a rule that some node meets only if a replay without it gets the pod further.
             if unmet_on_all_nodes or gets_further(repair_without_selector(unmet.key), evidence):
                 cluster_default = (
                     not has_known_source

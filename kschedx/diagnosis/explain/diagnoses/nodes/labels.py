@@ -3,7 +3,8 @@
 For example, the pod selects `disktype=sdd`, and the nodes have `disktype=ssd`. `evidence` holds the
 result of replaying the scheduler for the pod. Each node that does not match has a
 `NodeAffinityMismatch`, which lists the `FailedRequirement`s (also called *rules*) that the node
-fails.
+fails. Its `alternatives` is the number of node affinity terms, of which one must match.
+`funnel.excluded` has the nodes that an earlier check, such as that of volumes, has ruled out.
 
 The functions at the top find and describe these rules, and guess what a misspelt one means. The
 diagnoses follow. Each `recognize` returns None unless its diagnosis applies.

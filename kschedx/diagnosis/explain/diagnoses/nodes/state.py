@@ -104,6 +104,7 @@ def untolerated_taint_keys(name: str, evidence: Evidence) -> list[str]:
 def _state_of(name: str, evidence: Evidence) -> State | None:
     """Return the main reason why the named node is unavailable; None if it is no known `State`."""
     keys = untolerated_taint_keys(name, evidence)
+    # `TROUBLES` has the taints of unhealthy nodes, and `LEAVING` those of nodes being removed.
     troubles = TROUBLES.keys() & keys
     if not LEAVING.keys().isdisjoint(keys):
         return State.LEAVING
@@ -182,6 +183,7 @@ class NodeStateDiagnosis(Diagnosis):
         outlook = super().outlook(evidence)
         event = self.recovery(evidence)
         would_recovery_help = any(_takes_pod_once_available(node, evidence) for node in self.nodes)
+        # Replace STAYS, "it will not fix itself", if the state may end and the pod then fits.
         if outlook == STAYS and event and would_recovery_help:
             return waiting_outlook(event)
         return outlook

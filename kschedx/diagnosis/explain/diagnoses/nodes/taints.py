@@ -217,7 +217,7 @@ class FargateOnly(Diagnosis):
             )
         elif opts_out_of_fargate(evidence.pod):
             yield Row(Label.WHY, f"it opts out with the annotation {': '.join(FARGATE_OPT_OUT)}")
-        elif evidence.pod.metadata.uid:
+        elif evidence.pod.metadata.uid:  # the pod exists, and is not only in a manifest
             text = "no Fargate profile matched when it was created, and a later one does not apply"
             yield Row(Label.WHY, text)
 
@@ -302,6 +302,7 @@ class SelectedNodesTainted(Diagnosis):
                     isinstance(cause, TOO_FEW_DEVICES.if_loaded) and not only_control_plane
                 ):
                     return cls(_WANTS_DEVICES, by_label=False, taints=taints)
+                # With several affinity terms (`alternatives`), no single rule is what it wants.
                 case NodeAffinityMismatch(failed=(first_rule, *_), alternatives=0 | 1):
                     return cls(describe_requirement(first_rule), by_label=True, taints=taints)
         return None

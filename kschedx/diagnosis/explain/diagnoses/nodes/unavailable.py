@@ -7,6 +7,8 @@ is", `state_rows` the facts that show the state, and `recovery` the event that e
 
 A `Need` is something that the pod waits for, such as the removal of a taint. Its `Actor` is the
 component that should provide it, such as a network plugin, with the state of that component's pod.
+A need is `overdue` if its actor should have met it by now. An actor's `program` is the workload
+that was found for it, and `known` its entry in the table of well-known products (empty if none).
 """
 
 from collections.abc import Iterator, Sequence
@@ -343,7 +345,7 @@ class NoNetworkPlugin(NodeStateDiagnosis):
 
     def recovery(self, evidence: Evidence) -> str:
         if self.agent_state == ActorState.ABSENT or self.may_install_plugin(evidence):
-            return ""
+            return ""  # waiting does not help if there is no plugin, or if it needs this very pod
         return f"the network plugin works on {self.any_node}"
 
 

@@ -6,6 +6,8 @@ kschedx *replays* the scheduler: it computes what the real one would decide. Her
 (`SchedulerOutdated`), another refusal (`SchedulerDisagrees`), or nothing for too long
 (`SchedulerSilent`). Otherwise the pod simply fits (`FitsNow`). Each `recognize` returns None unless
 its diagnosis applies.
+
+The attempt's `feasible` nodes are those that the pod fits, and its `winners` the best of them.
 """
 
 import re
@@ -254,7 +256,7 @@ class SchedulerOutdated(Diagnosis):
             return None
         recorded = evidence.recorded_message
         if recorded is None or not recorded.node_count:
-            return None
+            return None  # without a count of nodes, the message says nothing about their state
         nodes = [view.node for view in evidence.cluster.nodes.values()]
         if recorded.node_count > len(nodes):
             return None  # nothing tells when a node was deleted
@@ -352,6 +354,7 @@ class SchedulerSilent(Diagnosis):
         pod = evidence.pod
         if evidence.situation is not Situation.FITS_NOW or pod.status.nominated_node_name:
             return None
+        # `overdue` means that a working scheduler would have tried the pod by now.
         if not scheduler_need(evidence).overdue or _is_binding_volumes(evidence):
             return None
         scheduler = scheduler_pod(evidence)

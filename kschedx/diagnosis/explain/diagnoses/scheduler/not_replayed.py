@@ -5,7 +5,8 @@ answer then rests on the message that the real scheduler has *recorded* on the p
 nodes are available: 3 Insufficient cpu", put into plain words.
 
 A `ShownState` is something that the input shows directly and that says more than that message, such
-as a scheduling gate or a node that is not Ready. If there is one, it usually makes the headline.
+as a scheduling gate or a node that is not Ready. It makes the headline unless its `reason` is
+empty. Its `rows` then replace those on the message, unless it says `keeps_message`.
 """
 
 import re
@@ -329,7 +330,8 @@ def _port_holders(evidence: Evidence) -> dict[str, tuple[int, str]]:
     holders = {}
     for key, pod in sorted(evidence.snapshot.all(Pod).items()):
         node = pod.spec.node_name
-        if not node or pod.terminal or target_node not in ("", node):
+        is_on_usable_node = target_node in ("", node)  # "" if the Pending pod is tied to no node
+        if not node or pod.terminal or not is_on_usable_node:
             continue
         for port in evidence.cluster.view(pod).host_ports:
             if any(ports_overlap(port, wanted) for wanted in evidence.attempt.pod.host_ports):

@@ -3,7 +3,8 @@
 kschedx usually explains a pod by *replaying* its scheduler: it computes what that scheduler would
 decide. These pods belong to EKS Fargate, to another scheduler such as YuniKorn, or to a name that
 nothing answers to. The answer then rests on the pod's spec, and on what that scheduler has recorded
-on the pod. Each `recognize` returns None unless its diagnosis applies.
+on the pod. Each `recognize` returns None unless its diagnosis applies. A pod without a UID does not
+exist yet: it comes from a manifest or a simulation.
 """
 
 from collections.abc import Collection, Iterable, Iterator
@@ -78,7 +79,7 @@ class FargateRefuses(Diagnosis):
         if refusal := _fargate_refusal(evidence):
             restrictions += _restrictions_in_message(refusal, restrictions)
             if not restrictions:
-                restrictions = ["other"]
+                restrictions = ["other"]  # Fargate has refused it, for no reason that is known here
         return cls(tuple(dict.fromkeys(restrictions))) if restrictions else None
 
     def reason(self, evidence: Evidence) -> str:
@@ -356,10 +357,11 @@ class UnknownScheduler(Diagnosis):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         name = self.scheduler_name
+        # The name is accounted for if it is a typo, or if a workload seems to be that scheduler.
         is_found = self.similar or evidence.actor(scheduler_need(evidence)).program is not None
         if not (self.in_use or is_found):
             yield Row(Label.FOUND, f"{name} has placed no pod in the input")
-        if self.similar in ("", DEFAULT_NAME):
+        if self.similar in ("", DEFAULT_NAME):  # unless the pod was meant for yet another scheduler
             yield from rows_if_tried(evidence, "with the default scheduler")
 
     def outlook(self, evidence: Evidence) -> Outlook | None:

@@ -163,7 +163,7 @@ def find_tainted_selected_nodes(evidence: Evidence) -> Iterator[ShownState]:
     if not nodes or not all(taints_per_node):
         return
     # With a reason such as "Insufficient cpu", the pod has passed the taints of some other node.
-    # The counts 0 and 1 make the rank depend only on the reason's text.
+    # Such a reason has the rank MEANT_FOR_POD. The counts 0 and 1 make only its text matter.
     if any(rank_of(reason.text, nodes=0, total=1) == MEANT_FOR_POD for reason in recorded.reasons):
         return
 

@@ -70,7 +70,7 @@ class KindsNotRead(Diagnosis):
             return None
         kinds = sorted({cause.kind for cause in _causes_of_unread_objects(evidence)})
         if not kinds or evidence.attempt.winners:
-            return None
+            return None  # nothing is missing, or the pod gets a node all the same
         return cls(tuple(kinds), forbidden=not evidence.snapshot.unread.isdisjoint(kinds))
 
     @classmethod
@@ -198,7 +198,7 @@ class RuleNotReplayed(Diagnosis):
     def recognize(cls, evidence: Evidence) -> Self | None:
         if evidence.situation is not Situation.NOT_CHECKED:
             return None
-        if evidence.attempt.winners:
+        if evidence.attempt.winners:  # the pod gets a node, unless a plugin not modelled objects
             return cls(evidence.attempt.may_reject)
         rules = []
         for cause in (*early_causes(evidence), *evidence.causes.all(Cause)):

@@ -147,7 +147,7 @@ def decisive_volume_problems(evidence: Evidence, *kinds: type[C]) -> dict[str, C
         return {}
     causes = evidence.causes
     if evidence.attempt.feasible:
-        return {}  # a batch scheduler may refuse a pod that fits a node
+        return {}  # the pod fits a node, and a batch scheduler refuses it for another reason
     problems: dict[str, C] = {}
     for kind in kinds:
         # In reverse, so that a node's first cause of this kind is the one that stays.

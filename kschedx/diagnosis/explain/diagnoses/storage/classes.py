@@ -130,7 +130,7 @@ class NoDefaultClass(ClassDiagnosis):
         snapshot = evidence.snapshot
         classes = snapshot.all(StorageClass).values()
         for cause in dict.fromkeys(evidence.causes.all(ClaimNotBound)):
-            if not cause.storage_class and not cause.volume:
+            if not cause.storage_class and not cause.volume:  # the claim names neither
                 defaults = sorted(
                     storage_class.name for storage_class in classes if storage_class.is_default
                 )
@@ -304,6 +304,7 @@ class NoMatchingVolume(ClassDiagnosis):
         snapshot = evidence.snapshot
         for claim in unbound_claims(evidence):
             storage_class = snapshot.get(StorageClass, storage_class_name(claim))
+            # No provisioner acts if the claim names its volume, or its class is absent or has none.
             if claim.spec.volume_name or storage_class is None or is_static(storage_class):
                 return cls(key_of(claim), usable_classes(snapshot), storage_class_name(claim))
         # With WaitForFirstConsumer, the scheduler looks for a matching volume on each node.

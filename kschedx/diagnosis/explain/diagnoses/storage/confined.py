@@ -79,7 +79,8 @@ class VolumeInZone(Diagnosis):
         if not unreachable or not reaching_count:
             return None
         if evidence.attempt.narrowed_to is not None:
-            return None  # the volume is not checked on the nodes that a pod excludes by name
+            # Only certain nodes were checked, so it is not known which others reach the volume.
+            return None
         cause_by_volume = {cause.volume: cause for cause in unreachable.values()}
         causes = list(cause_by_volume.values())
         # Of several volumes, one on a node's own disk confines the pod the most.
@@ -202,7 +203,7 @@ class VolumeInZone(Diagnosis):
         claim = evidence.snapshot.all(PersistentVolumeClaim)[self.claim]
         storage_class = evidence.snapshot.get(StorageClass, storage_class_name(claim))
         if storage_class is None or is_static(storage_class):
-            return ""
+            return ""  # no provisioner has chosen the volume's place
         if storage_class.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER:
             return ""
         if is_volume_unused(claim, evidence.pod, evidence.cluster):
@@ -347,7 +348,7 @@ def _groups_reaching_volume(evidence: Evidence) -> list[RejectionGroup]:
 def _pools_without_node_there(evidence: Evidence) -> list[str]:
     """Return the pools that the pod selects, if none of their nodes reaches its volume; else []."""
     target_pools = evidence.target_pools
-    if not target_pools.selectors:
+    if not target_pools.selectors:  # the pod requires no node label that could identify a pool
         return []
     pools = target_pools.all_pools.containing(target_pools.access.selected)
     unreachable = nodes_out_of_reach(evidence)

@@ -213,6 +213,7 @@ class VolumeInUse(Diagnosis):
         if self.exclusive_claim:
             yield Row(Label.NEEDS, "sole use of the claim, which is ReadWriteOncePod")
         deadlock = evidence.what_if.deadlock
+        # A deadlock means that the pod fits only without the old pods of its own rollout.
         if deadlock is not None and not self.users_are_terminating(evidence):
             yield Row(
                 Label.STRATEGY,

@@ -188,7 +188,7 @@ class StorageFull(Diagnosis):
 
 def _no_node_phrase(evidence: Evidence) -> str:
     """Return the subject of a headline, such as "no node of pool data" or "no available node"."""
-    # `evidence.left` groups the nodes that the pod may use by why they reject it. If there are
+    # `remaining_groups` groups the nodes that the pod may use by why they reject it. If there are
     # several groups, the storage problem need not apply to all: some nodes may be cordoned.
     if len(evidence.remaining_groups) == 1:
         return f"no node{evidence.node_scope_text}"

@@ -4,6 +4,10 @@ The provisioner may report a failure, may not be installed, or may not have fini
 diagnosis class recognizes one of these cases in the `Evidence` about a pod, and words the answer.
 Its `needs` say what the pod waits for, so that kschedx can go on to examine the component that
 should provide it, such as the driver's own pods.
+
+`evidence.attempt` is the scheduler's replayed attempt. Its `traces` has the nodes that it checked,
+`feasible` those that the pod fits, and `winners` the best of these. A *static* StorageClass has no
+provisioner.
 """
 
 import re
@@ -138,6 +142,7 @@ def is_driver_installed(driver: str, evidence: Evidence) -> bool:
     needs = (driver_need(driver, evidence), Need(NeedKind.VOLUME, driver))
     if evidence.snapshot.get(CSIDriver, driver) is not None:
         return True
+    # POSSIBLE is the lowest certainty, which an actor also has if no workload was found.
     return any(evidence.actor(need).certainty is not Certainty.POSSIBLE for need in needs)
 
 
@@ -369,7 +374,8 @@ class VolumeNotCreated(ClaimDiagnosis):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         for awaited in awaited_claims(evidence):
-            # If the pod no longer fits the selected node, a volume there would not help.
+            # If the pod no longer fits the selected node, a volume there would not help. The node
+            # is "" for a class that binds immediately.
             if awaited.requested and awaited.node in ("", *evidence.attempt.feasible):
                 key = key_of(awaited.claim)
                 overdue = _volume_need(awaited, evidence).overdue

@@ -102,6 +102,7 @@ def states_of_claim(
     missing_class_phrase = event and event.phrase(Meaning.MISSING_CLASS)
     # Volumes that are created by hand need only the name of a class, not the object.
     class_has_volumes = class_name in map(volume_class, snapshot.all(PersistentVolume).values())
+    # A static class has no provisioner. Without the class, the scheduler's message may show that.
     is_static_class = is_static(storage_class) if storage_class else _found_no_volume(evidence)
 
     event_rows: list[Row] = []
@@ -110,6 +111,7 @@ def states_of_claim(
     volume_rows = list(_volume_rows(claim, evidence))
     all_rows = (*event_rows, *_class_rows(snapshot), *volume_rows)
 
+    # The first case that applies wins. Its `StateKind` names it.
     if event and (match := re.search(_PROVISIONER_PATTERN, event.text)):
         provisioner = match[1]
         reason = f"{subject} waits for the provisioner {provisioner}"

@@ -182,11 +182,11 @@ class VolumeNodeGone(ClaimDiagnosis):
             return False
         storage_class = snapshot.get(StorageClass, volume_class(volume))
         if storage_class is not None and not is_static(storage_class):
-            return False
+            return False  # the class has a provisioner, which may have made the volume
         if any(pod.spec.node_name in self.nodes for pod in snapshot.all(Pod).values()):
             return False  # a pod is still bound to the node, so the node did exist
         if likely_intended_node(self.nodes[0], evidence.cluster):
-            return True
+            return True  # a node has a similar name
         claim_age = evidence.seconds_since(claim.metadata.creation_timestamp)
         pod_age = evidence.seconds_since(evidence.pod.metadata.creation_timestamp)
         if claim_age is None or pod_age is None:

@@ -386,6 +386,7 @@ class ClaimNeedsScheduler(ClaimDiagnosis):
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         pod = evidence.pod
         placement = evidence.placement
+        # `placement.volumes` are attached to other nodes, which already explains the wait.
         if placement is None or placement.volumes or pod.status.phase != "Pending":
             return
         unbound = list(_claims_awaiting_scheduler(evidence))

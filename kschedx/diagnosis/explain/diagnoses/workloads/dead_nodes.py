@@ -2,7 +2,9 @@
 
 Such pods are not Pending, but they are down, and they may keep their replacements from being
 created. The *subject* is the object that the user asks about: a workload, or the node itself. Each
-diagnosis class recognizes one problem of the subject, and words the answer.
+diagnosis class recognizes one problem of the subject, and words the answer. `subject.state.missing`
+is the number of pods that the workload lacks. A diagnosis `is_finding` if it is a problem to
+report, and not an intended or passing state.
 """
 
 from collections.abc import Iterator

@@ -4,6 +4,9 @@ Such a workload has no Pending pod to look at: for example, a ResourceQuota is f
 of a refusal in two ways. It *replays* the API server's admission checks on the pod template, and it
 reads the error that the controller has *recorded* in a condition or an event. Most classes here
 need little more than a `code`, by which their base class `Refused` picks the matching refusal.
+
+The *subject* is the workload in question. Its `state.not_created` has the reasons why pods are not
+created. Such a reason has a `report` only if it is recorded, and not replayed.
 """
 
 from collections.abc import Iterable, Iterator
@@ -427,7 +430,7 @@ class CreationRefused(Refused):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        return None if recorded_refusal(evidence) is None else cls("")
+        return None if recorded_refusal(evidence) is None else cls(name="")
 
     def _lacks_permission(self, evidence: Evidence) -> bool:
         recorded = recorded_refusal(evidence)

@@ -4,7 +4,9 @@ A user may ask about a workload that has no Pending pod, for example a Deploymen
 crash, or a suspended Job. The object in question is the *subject*. It may also be a node, a claim
 or a PodDisruptionBudget. Each diagnosis class recognizes one condition of the subject, and words
 the headline from its `state` ("is stuck in its rollout") and its `reason` ("2 new pods keep
-crashing"). table.py has the order in which the classes are tried.
+crashing"). table.py has the order in which the classes are tried. The subject has a `state` too,
+which counts its pods: `wanted`, `existing`, `missing` and `pending`. A pod's `Fault` names a
+`container` if that container crashes.
 """
 
 from collections.abc import Iterator
