@@ -130,6 +130,7 @@ class SimulatedAdmission:
         is_class_known = class_name in SYSTEM_PRIORITIES or class_name in self._snapshot.all(
             PriorityClass
         )
+        # Admission has settled the priority, unless the pod names a class that was not read.
         if not class_name or is_class_known or self._snapshot.read(PriorityClass):
             return stored
         for other_pod in self._snapshot.all(Pod).values():
@@ -177,6 +178,7 @@ class SimulatedAdmission:
         Return True if the pod certainly fits the quota, and False if it needs a check of its own.
         """
         previous_spec, free_slots = self._within_quota.get(pod.namespace, (None, 0))
+        # The check in advance pays only once a spec repeats, so the first such pod gets its own.
         if previous_spec is not pod.pod.spec:
             free_slots = 0
         elif not free_slots and self.quota_refusal(pod, beside=_REPLICAS_PER_QUOTA_CHECK) is None:

@@ -6,6 +6,10 @@ and lets them join after their start time. The functions above it ask the same m
 that are still Pending when a simulation ends. Where the model cannot tell, the pod is marked as
 "not checked", which means that its result is unknown.
 
+`world.watched` holds the workloads under test. `world.autoscaler_orders` has a pair for each node
+that Cluster Autoscaler has ordered: the unknown node group that might have grown instead ("" if
+none), and the workloads for which the node was ordered.
+
 Upstream: both Karpenter and Cluster Autoscaler look at unschedulable pods every 10 seconds.
 Differences: every new node starts successfully, unless the snapshot shows that earlier ones failed
 to start. A broken autoscaler adds none. Nodes are never removed.
@@ -184,6 +188,8 @@ def scale_up(world: World, pod: Pod, model: _ModelFactory | None = None) -> Scal
         return None
     answer = autoscaler.answer(pod)
 
+    # A failing autoscaler matters only if it may add a node (None is "unknown"), and if the answer
+    # does not name a trouble already.
     if answer.adds_node is False or answer.trouble:
         return answer
     failure = autoscaler_failure(world, answer.autoscaler, pod)

@@ -4,6 +4,9 @@ Which pods a preemption evicts can depend on things that no snapshot shows. The 
 equally important victims in the order of its cache. Pods take different times to stop, and the
 first free room goes to whoever waits for it. So the simulation is repeated with pseudo-random
 choices and timings. Each repetition is a sample: one possible order of events.
+
+The "harm" of an outcome is what its preemptions cost, and its `losses` are the workloads that lose
+pods. `evicted_instead` names further workloads whose pods could be chosen as victims.
 """
 
 from collections import defaultdict
@@ -171,6 +174,7 @@ class VictimSearch:
         `before` is the cluster in which to look for possible victims.
         """
         outcome = Outcome.worst_of(self._outcomes)
+        # `has_range`: the victims differ between orders. `cascades`: victims preempt in turn.
         may_have_missed_victims = outcome.has_range or (outcome.cascades and not self.is_settled)
         if self._has_several_preemptions and may_have_missed_victims:
             return _with_all_at_risk(outcome, list(self._preemptors.values()), before)

@@ -163,7 +163,7 @@ def effects_worse_than(effects: Iterable[Effect], baseline: Iterable[Effect]) ->
 
     def is_worse(effect: Effect) -> bool:
         in_baseline = baseline_by_owner.get(effect.owner)
-        if in_baseline is None:
+        if in_baseline is None:  # the workload keeps all its Ready pods in the baseline
             return effect.dips
         ends_lower = effect.ends_with_fewer_pods and effect.after.min < in_baseline.after.min
         # The baseline's lasting outage becomes a temporary one, which is still worth reporting.

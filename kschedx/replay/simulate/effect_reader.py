@@ -3,7 +3,9 @@
 A user who asks "what does this drain cost?" wants to know how many Ready pods each workload had
 before, at its lowest and in the end, and which disruption budgets were violated. A workload is
 identified by an `Owner`; a pod without a controller is a workload of its own. The subjects of a
-change are the workloads that it changes on purpose.
+change are the workloads that it changes on purpose, and `world.watched` holds all workloads under
+test. An event's `disruption` is what stops its pod, such as a preemption; it is None if nothing
+does, or if the pod's own controller does. A pod is `active` unless it has finished or is deleted.
 """
 
 import math
@@ -214,6 +216,7 @@ class EffectReader(Record, dict=True):
         if world.simulates(owner) or owner in world.deleted_workloads:
             return next(filter(None, (world.not_checked.get(live.key) for live in pods_after)), "")
         without_node = self._replacements_without_node.get(owner)
+        # None means that no replacements were placed, as the pods were not all preempted.
         is_known = without_node is not None and workload_kind(owner.kind).recreates_deleted_pods
         # The copies were placed without the autoscaler, which may add nodes for the rest.
         may_get_new_node = bool(without_node and world.autoscaling)
@@ -239,7 +242,7 @@ class EffectReader(Record, dict=True):
         ready = [live for live in active_pods_of(owner, world.initial.store) if live.ready]
         wanted = controller_of(world, owner).desired_pods()
         if lowest >= len(ready) or not wanted:
-            return ()
+            return ()  # it never has fewer Ready pods than at the start, or it is scaled to 0
         broken = []
         common_budgets = set.intersection(
             *(set(world.budgets.covering(live.pod)) for live in ready)

@@ -5,6 +5,10 @@ and became Ready, what stops the rest, which pods were preempted, and which node
 used to judge a rollout, a drain or a proposed fix. A fix edits the cluster before the simulation
 starts, so the code compares three states: `before` (without the fix), `world.initial` (with it),
 and `world` (the end).
+
+The `facts` of a "preempts" event have the keys of its "victims", the victims that it "stops" (those
+not terminating already), the keys of all pods that could have been chosen ("equals"), and the
+"budgets" that it violates.
 """
 
 from collections import Counter
@@ -105,6 +109,7 @@ class EndState(Record, dict=True):
 
     def _effects(self) -> tuple[Effect, ...]:
         if self.whole_change is not None:
+            # An outcome that reads only its own events, as in a drain, does not repeat all effects.
             return self.whole_change.effects if self.events is None else ()
         owners = {self.owner, *evictions_by_workload(self._victims, self.before)}
         return worst_first(map(self._reader.effect, sorted(owners)))
@@ -186,6 +191,7 @@ class EndState(Record, dict=True):
         if pending := next((live for live in pods if not live.node), None):
             return Stop(StopCode.NO_NODE, pending.key, why_pending(world, pending))
         refusal = world.refusal_of(self.owner)
+        # Once all updated pods exist, a refusal counts as the stop only if it is by a quota.
         if refusal and (
             isinstance(refusal, QuotaRefusal) or len(self._updated_pods) < self._wanted
         ):

@@ -4,6 +4,9 @@ To find out whether "add a node" or "lower the memory request" gets a workload r
 `Experiment` takes the cluster with those edits, simulates it, and returns the workload's `Outcome`.
 Kubernetes leaves the order of many events open, such as which of two waiting pods gets free room.
 So the least favourable order is simulated first, and further ones where the order may matter.
+
+A `Choices` selects one order; a plain `Choices()` is the least favourable. `world.scale_up_varies`
+says that pods have competed for an autoscaler's nodes, and `world.evictions` counts preemptions.
 """
 
 from __future__ import annotations
@@ -123,6 +126,7 @@ class Experiment(Record, dict=True):
         """Return the experiment without edits, which shows what becomes of the pod's workload."""
         before = control_plane.initial_state(snapshot)
         item = rollable_owner(pod, snapshot)
+        # `snapshot.unknown` lists the fields that the input does not show, as in pasted output.
         if item is not None and not (why_not_simulated(item) or snapshot.unknown):
             return cls(control_plane, before, snapshot, Owner.of(item), item)
         # No controller is simulated, so the outcome is about the pods that exist.
@@ -222,7 +226,7 @@ class Experiment(Record, dict=True):
                 for name in all_nodes
                 if name not in old_nodes and name not in self.sequential_nodes
             ]
-            if first.others_placed:
+            if first.others_placed:  # Pending pods of other workloads have taken some of the room
                 # The workload's pods may be in back-off each time, so that other pods come first.
                 yield self._run(Choices(), added, others_first=True).outcome
             if first.replaces_pods and self.item == self.before.store.workloads.get(self.owner):
@@ -317,6 +321,7 @@ class Experiment(Record, dict=True):
             item = stored
             setup.append(MarkNew((self.owner,)))
         elif item is None and stored is not None and not stored.members:
+            # There is nothing to apply. Only an operator's workload (with `members`) keeps running.
             setup.append(_FreezeWorkload(self.owner))
 
         def is_late(pod: PodView) -> bool:

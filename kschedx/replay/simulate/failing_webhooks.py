@@ -72,7 +72,7 @@ class FailingWebhooks:
         # A webhook has no Ready pod, but no report applies. The refusal is not certain, because the
         # webhook's own pod may be about to start.
         for webhook in webhooks_without_endpoint(now):
-            if is_called_for(webhook, pod, now) is not False:
+            if is_called_for(webhook, pod, now) is not False:  # it is called, or that is unknown
                 message = Unknown.WEBHOOK_NOT_READY.of(webhook.name, webhook.service)
                 yield CreationRefusal(WEBHOOK_FAILS, message, name=webhook.name, is_certain=False)
                 return
@@ -89,7 +89,7 @@ class FailingWebhooks:
                 is_called_for(webhook, pod, now) for webhook in webhooks if webhook.fails_closed
             }
             if is_called <= {False}:
-                return None
+                return None  # surely no webhook with `failurePolicy: Fail` is called for the pod
             if call.at and call.at < self._time_of_last_answer(refusal.name):
                 return None  # the webhook has admitted a pod since the failure
             # The report does not say which of several configurations it is about.
@@ -99,7 +99,7 @@ class FailingWebhooks:
         # Without the webhook's configuration, it is unknown which pods it is called for.
         configurations_were_read = all(map(self._snapshot.read, WEBHOOK_CONFIGURATION_KINDS))
         if pod.namespace != call.namespace and configurations_were_read:
-            return None
+            return None  # nothing suggests that the failure reaches beyond its own namespace
         last_creation = _latest_creation_time(pods_in_namespace(self._snapshot, pod.namespace))
         if call.at and call.at < last_creation:
             return None  # the pod's namespace has got a new pod since the failure

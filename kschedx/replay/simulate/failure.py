@@ -75,7 +75,7 @@ class FailNodes(Step):
         # A node may have a NoExecute taint already, such as out-of-service.
         for node in failed.values():
             plan_evictions(world, node)
-        if not self.out_of_service:
+        if not self.out_of_service:  # otherwise, `_as_unreachable` has set all taints already
             not_tainted = [
                 name for name in names if _UNREACHABLE_NO_EXECUTE not in failed[name].spec.taints
             ]
@@ -98,6 +98,7 @@ class FailNodes(Step):
 def _plan_taints(world: World, names: Sequence[str]) -> None:
     """Plan the NoExecute taint of each failed node, or note why it gets none."""
     zones = zones_of(world.snapshot.all(Node).values(), names)
+    # If every zone is down, the controller suspects its own connection, and evicts nothing.
     if any(zone.size for zone in zones) and all(zone.is_down for zone in zones):
         world.why_no_eviction = dict.fromkeys(names, Stopped.ALL_NODES_DOWN.of())
         return

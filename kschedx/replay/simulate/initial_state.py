@@ -169,6 +169,7 @@ class InitialState(Record, dict=True):
     def webhooks(self) -> tuple[ServedWebhook, ...]:
         """The webhooks that had a Ready pod when the cluster was read, and still apply."""
         required = required_webhooks(self.snapshot)
+        # `as_read` is the cluster before any fix or simulation, if this snapshot has been edited.
         served = served_webhooks(self.snapshot.as_read or self.snapshot) if required else ()
         return tuple(candidate for candidate in served if candidate.webhook in required)
 
@@ -202,8 +203,9 @@ class InitialState(Record, dict=True):
         dead_nodes = _dead_nodes(
             {*self.dead_nodes, *changed_nodes, *_node_names_of(new_pods)}, cluster
         )
-        # Without `taken_at`, second 0 is the newest timestamp of any pod. A newer pod moves it
-        # forward, but the clock does not go back if a fix deletes the newest pod.
+        # Without `taken_at` (the time at which the cluster was read), second 0 is the newest
+        # timestamp of any pod. A newer pod moves it forward, but the clock does not go back if a
+        # fix deletes the newest pod.
         timestamps = () if snapshot.taken_at else timestamps_of(new_pods.values())
         starts_later = any(
             (self.calendar.seconds_from_start(timestamp) or 0) > 0 for timestamp in timestamps

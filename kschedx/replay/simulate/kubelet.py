@@ -3,8 +3,7 @@
 A pod that gets a node may still not run: the kubelet can reject it, or it can lack a ConfigMap, a
 network or a volume. The functions here decide that, and plan the events in which a pod becomes
 Ready, stops and is removed. `World` is the state of the simulated cluster, and a `LivePod` is one
-of its pods.
-
+of its pods. A pod is `active` unless it has finished (is `terminal`) or is being deleted.
 Upstream: pkg/kubelet/lifecycle/predicate.go (v1.35.4), generalFilter.
 Differences: no node pressure, no device and topology managers, no preemption for critical pods.
 """
@@ -86,6 +85,7 @@ def stays_unready(world: World, live: LivePod) -> bool:
     """Return whether a pod of the snapshot is assumed not to become Ready by itself."""
     unready = world.initial.unready
     has_just_started = live.key in unready.just_started
+    # A pod that has only just started counts as failing, except under the most hopeful assumption.
     may_recover = world.recovery is Recovery.FULL and has_just_started
     return live.key in unready.failing and not may_recover
 
@@ -169,6 +169,7 @@ def _stop(world: World, live: LivePod) -> None:
     world.record("stopped", live)
     world.event_queue.add(world.now + world.timing.gone_seconds, GONE, live.key, live.uid)
     world.set_terminal_phase(live, SUCCEEDED)
+    # For the workloads under test (`watched`), remember the room that the pod has left.
     if world.store.workload_of(live) in world.watched and len(world.freed) < MAX_FREED_SLOTS:
         world.freed.append((live, world.cluster))
     # A what-if test may ask for an extra pod to be created at the moment when this one stops.

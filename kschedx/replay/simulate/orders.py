@@ -187,7 +187,7 @@ class Choices:
     def with_other_winners(self) -> list[Choices]:
         """Return one order for each race that came up, in which the race always ends the other way.
 
-        Races whose rule was preset in `preset` are left out.
+        Races whose rule is given by `preset` are left out.
         """
         orders = []
         for position in self.races.values():
@@ -294,14 +294,14 @@ def explore(
     queue = deque([Choices(takes_last_option=True), *first.alternatives()])
     run_count = 1
     max_runs += first.sample_count
-    while queue and worst.succeeds == best.succeeds:
+    while queue and worst.succeeds == best.succeeds:  # until one order fails and one succeeds
         # Even without budget, a failure is reported only after the most favourable order was tried.
         if run_count >= max_runs or (is_out_of_work() and (run_count > 1 or worst.succeeds)):
             return Exploration(worst, best, run_count, complete=False, all_runs=tuple(all_runs))
         choices = queue.popleft()
         prefix = choices.preset
         if prefix and any(made[: len(prefix)] == prefix for made in seen_orders):
-            continue
+            continue  # an earlier simulation has begun with the same choices
         run = simulate(choices)
         all_runs.append(run)
         is_new_order = tuple(choices.made) not in seen_orders

@@ -4,6 +4,7 @@ Such pods cause two problems. First, kschedx may be unable to tell whether one o
 this module calls it undecided. That makes the result unknown only if the pod could take room that
 the workloads under test need. Second, a Pending pod may preempt others even without the change.
 `UnrelatedPreemptions` finds those preemptions, so that they are not blamed on the change.
+The workloads under test are in `World.watched`.
 """
 
 from collections import Counter
@@ -50,6 +51,7 @@ def set_aside_undecided(world: World) -> None:
 
 def node_for_undecided_pod(world: World, live: LivePod) -> str:
     """Return the node that an undecided pod is assumed to get; "" if it stays Pending."""
+    # `taken_by_undecided` has the nodes that this simulation lets such pods take; usually none.
     if not world.taken_by_undecided or not is_unrelated_pending(world, live):
         return ""
     possible = possible_nodes(live.view, world.cluster, world.scheduler)

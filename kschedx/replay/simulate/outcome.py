@@ -334,6 +334,7 @@ class Outcome(Record):
         if self.drain is not None:
             return self.drain.completes
         if self.queue is not None and self.queue.rescue:
+            # Something, such as an autoscaler, may still find nodes, so Kueue's admission suffices.
             return self.queue.admitted == self.waiting
         has_harmless_stop = self.stop is not None and self.stop.code in _HARMLESS_STOPS
         is_done = self.stop is None or (has_harmless_stop and self.placed == self.waiting)

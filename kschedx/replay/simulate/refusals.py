@@ -94,6 +94,7 @@ class Refusals:
         replayed = list(creation_refusals(pod, admission, source))
         yield from replayed
         dry_run = self._dry_run_result(owner, source, admission.snapshot)
+        # The server has refused the pod, or its reply has left open whether it would.
         if dry_run and (dry_run.pod_refusal or dry_run.doubt):
             yield dry_run_refusal(dry_run.pod_refusal, dry_run.doubt)
         # If the real API server has just accepted the pod, an earlier report no longer holds.
@@ -142,7 +143,7 @@ class Refusals:
         if refusal.code in KINDS_BY_REFUSAL_CODE:
             # A missing PriorityClass, RuntimeClass or ServiceAccount stops the pods that name it.
             name = names_by_refusal_code(template_of(source).spec, source, now)[refusal.code]
-            if name is not None:
+            if name is not None:  # it is None if the input does not show the ServiceAccount
                 return refusal if name == refusal.name else None
         is_revision = isinstance(source, Revision) and Owner.of(source) != owner
         if is_revision and refusal.about == NO_REPLICA_SET:
@@ -150,7 +151,7 @@ class Refusals:
         if refusal.code == WEBHOOK_FAILS:
             return refusal  # a webhook that does not answer fails for any template
         if older_reporters and Owner.of(source) not in older_reporters:
-            return None
+            return None  # the report is only about other, older templates
         has_same_template = bool(older_reporters) or not self._template_differs(
             stored, source, is_revision=is_revision
         )
@@ -198,7 +199,8 @@ class Refusals:
             is_replica_set_quota = cause.code == NO_REPLICA_SET and self._replica_sets_fill_quota(
                 refusal.name, owner
             )
-            # RECORDED is the code of a report of no known kind, which any replayed one may explain.
+            # CREATION_REFUSED is the code of a report of no known kind, which any replayed refusal
+            # may explain.
             is_explained = refusal.code in replayed_codes or (
                 bool(replayed_codes) and refusal.code == CREATION_REFUSED
             )

@@ -357,7 +357,7 @@ class SimulatedRollout(Record, dict=True):
     def capacity_if_too_small(self) -> int | None:
         """How many of the workload's pods empty nodes would hold, if it wants more than that.
 
-        It is None unless the workload has `unsimulated_pods`, because otherwise the simulation then
+        It is None unless the workload has `unsimulated_pods`, because otherwise the simulation
         shows whether the pods fit.
         """
         return capacity_if_too_small(self.world, self.owner) if self.unsimulated_pods else None
@@ -408,6 +408,7 @@ class SimulatedRollout(Record, dict=True):
         """
         unready = self.world.initial.unready
         rollout = self.rollout
+        # Only a success that is known can be put in doubt, and only by a pod that keeps failing.
         if not self.succeeds or self.world.not_checked or not unready.has_lasting_fault(self.owner):
             return self
         pessimistic = replace(rollout, recovery=Recovery.NONE).simulate(self.choices.repeat())
@@ -499,6 +500,6 @@ class SimulatedRollout(Record, dict=True):
     def missed_deadline(self) -> MissedDeadline | None:
         """The missed progress deadline that the workload reports during the rollout, if any."""
         if self.resized:
-            return None
+            return None  # a mere change of size is no rollout, and has no deadline
         changes = len(self.rollout.steps)
         return self.controller.missed_deadline(complete=self.complete, changes=changes)

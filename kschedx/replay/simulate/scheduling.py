@@ -5,6 +5,10 @@ binds the pod or carries out its preemption. Where the real order depends on cha
 equally good nodes, `World.choose` picks an option; option 0 is the least favourable for the
 workloads under test (`World.watched`). Other simulations then try the other options.
 
+A decision's `winners` are the best nodes for the pod, and are empty if it fits none.
+`World.changes` lists the times at which the workloads under test were changed. With
+`World.keeps_first_order`, the pods that wait at second 0 keep their given order in the queue.
+
 Upstream: pkg/scheduler/schedule_one.go (v1.35.4), ScheduleOne, handleSchedulingFailure;
 framework/preemption/preemption.go prepareCandidate.
 Differences: an attempt takes no time; binding never fails.
@@ -92,6 +96,7 @@ def _plugins_if_skippable(
     results for the present state of the cluster; pods that the scheduler treats alike share a key.
     """
     live = world.store.pods.get(pod.key)
+    # The queue's entry may be stale: the pod is gone, has a node, or has changed since.
     if live is None or live.node or live.view is not pod or world.is_cut_off():
         return None
     if live.owner is not None and world.store.top_owner(live.owner) in world.watched:
@@ -259,7 +264,7 @@ def _apply_preemption(world: World, live: LivePod, preemption: Preemption | None
     """
     if preemption is None or not preemption.enabled or not preemption.eligible:
         return live
-    if not preemption.nominated:
+    if not preemption.nominated:  # evictions help on no node; "" clears the pod's nomination
         return live if preemption.stays_nominated else world.nominate(live, "")
     # `nominated` has all nodes that are equally good for the preemption.
     node = preemption.nominated[world.choose(len(preemption.nominated))]

@@ -106,6 +106,7 @@ class Sessions:
         for live in waiting:
             attempt = attempts[live.key]
             decision = decision_of(attempt)
+            # `may_reject` names what is not modelled, and could keep the pod Pending.
             unknown_reason = decision.unknown_reason or ", ".join(attempt.may_reject)
             if unknown_reason and self._is_under_test(live):
                 world.not_checked[live.key] = unknown_reason

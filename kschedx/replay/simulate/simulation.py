@@ -3,7 +3,9 @@
 The loop changes a `World`, the state of the simulated cluster. It lets all components react without
 advancing the clock, and then jumps to the next planned event, such as a pod that stops. The
 workloads under test (`World.watched`) are those that the user has changed or asked about. A
-simulation that would never end is stopped, and sets `World.settled` to False.
+simulation that would never end is stopped, and sets `World.settled` to False. `World.dirty` holds
+the workloads whose controllers need to sync. `World.stopped_because` is empty unless the
+controllers and the scheduler have stopped working.
 
 After each event, the scheduler goes first: it retries the pending pods that the event may have
 helped. Then the controllers act. So when a pod stops, the scheduler sees the free resources before
@@ -125,6 +127,7 @@ class Simulation:
             (view for key, view in world.cache.waiting.items() if key not in world.queued_later),
             key=lambda view: (-view.priority, world.store.pods[view.key].created, view.key),
         )
+        # The order by age is kept only if the caller asks for it, and puts no pods last.
         if is_late is not None or not world.keeps_first_order:
             waiting = self._choose_queue_order(waiting)
         if is_late is not None:
@@ -173,7 +176,7 @@ class Simulation:
             is_overdue = deadline is not None and calendar.known and deadline < -_OVERDUE_SECONDS
             if live.pod.blocking_finalizers or is_overdue:
                 world.store.pods.put(replace(live, stuck=True))
-            elif live.terminal:
+            elif live.terminal:  # its containers have stopped already
                 world.event_queue.add(timing.gone_seconds, GONE, live.key, live.uid)
             else:
                 world.event_queue.add(timing.seconds_to_stop(live.pod), STOPPED, live.key, live.uid)

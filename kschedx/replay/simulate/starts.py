@@ -4,6 +4,9 @@ A simulated change, such as `kubectl apply`, can create pods that get a node but
 for example because a Secret is missing. Such a reason is a `StartObstacle`. A certain obstacle
 stops the pod in the simulation. With an uncertain one, the pod starts, and the obstacle is kept as
 a doubt that the answer can mention.
+
+A snapshot's `rewritten` has the Secrets and ConfigMaps that the simulated change writes. Its
+`may_gain_objects` has the namespaces in which a new Job or operator may create further ones.
 """
 
 from collections.abc import Hashable
@@ -44,7 +47,10 @@ class StartChecks:
         """Why the pods of a workload, which start in the simulation, may not start for real."""
 
     def probe_delay_of(self, live: LivePod) -> int:
-        """Return the longest initialDelaySeconds of the pod's startup and readiness probes."""
+        """Return the longest initialDelaySeconds of the pod's startup and readiness probes.
+
+        The probes of sidecars in `initContainers` do not count.
+        """
         source = self._source_of_settings(live)
         delays = self._initial.start_delays
         key = source.metadata.annotations.get(START_ANNOTATION) or _workload_or_pod(

@@ -106,6 +106,7 @@ class UnreadyPods:
             if progress.error is not None or restarts or (is_stalled and not awaits_volume):
                 self.failing[live.key] = live
         elif progress.error or restarts or not is_surely_new:
+            # Past the phase Pending, only a new pod without errors or restarts may be starting.
             self.failing[live.key] = live
         elif not self._has_ready_pod((live.owner, live.revision)):
             # The pod has just started, but no other pod proves that its template works.

@@ -4,7 +4,8 @@ To answer a question such as "will this rollout finish?", kschedx runs models of
 the scheduler and the kubelets. They all act on one `World`, as the real ones act on the API server.
 Each operation here also does what Kubernetes would do in response: for example, the removal of a
 pod frees its volumes and makes the scheduler retry the Pending pods. The fields of a `World` are
-described in `world_state.py`.
+described in `world_state.py`. Among them, `watched` holds the workloads under test, `dirty` those
+whose controllers need to sync, and `blocked` the controllers whose pods the API server refuses.
 """
 
 from __future__ import annotations
@@ -165,6 +166,8 @@ class World(WorldState):
         """
         hold = self.scheduler.hold_verdict(live.view, self.cluster)
         has_batch_scheduler = live.pod.spec.scheduler_name in self.batch_schedulers
+        # `hold` says why this scheduler does not try the pod. The pod of a batch scheduler, such as
+        # Volcano, is held here too, but that scheduler is simulated separately.
         if hold is not None and not has_batch_scheduler:
             is_under_test = self.store.workload_of(live) in self.watched
             if is_under_test and (reason := why_held_is_unknown(live, hold, self.snapshot)):
@@ -211,9 +214,8 @@ class World(WorldState):
         self.cache.put_waiting(view)
         self.enqueue(live)
         if owner is not None and self.scheduler_waits_for == owner:
-            self.scheduler_waits_for = (
-                None  # the scheduler was paused until this pod exists: see `retry_pending_pods`
-            )
+            # The scheduler was paused until this pod exists: see `retry_pending_pods`.
+            self.scheduler_waits_for = None
         return True
 
     def create_bare_pod(self, arriving: Pod) -> None:
@@ -354,7 +356,7 @@ class World(WorldState):
         self.notify_pod_changed(live)
         self.record("ready" if live.ready else "not-ready", live)
         if not self.syncs_ready_daemons and live.owner and is_one_per_node(live.pod):
-            self.dirty.pop(live.owner, None)
+            self.dirty.pop(live.owner, None)  # cancel the DaemonSet's sync that was just queued
         # If the pod serves a webhook, the controllers that were refused may now succeed.
         if self.blocked.reasons and self.webhooks.is_endpoint(live):
             for namespace in sorted({owner.namespace for owner in self.blocked.reasons}):

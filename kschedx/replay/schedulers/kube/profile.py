@@ -151,6 +151,7 @@ class Profile(Record):
         In the second case, pods with equal specs can share cached results.
         """
         plugins = (*self.filter, *(plugin for plugin, _ in self.score))
+        # The greater a `Reads` value, the more of the pod is read.
         return max((plugin.reads(pod) for plugin in plugins), default=Reads.SPEC)
 
     @property
@@ -223,7 +224,7 @@ def _expand_multi_point(
     plugins only in `point`. `implementers` names the plugins that implement the extension point.
     """
     enabled = [name for name, _ in point.enabled]
-    if "*" in point.disabled:
+    if "*" in point.disabled:  # "*" disables all that the point would inherit from MultiPoint
         return tuple(enabled)
     inherited = [
         name
@@ -321,6 +322,7 @@ def build_profile(
     """
     spec = _with_extender_resources_ignored(spec, extenders)
     multi_point = _merge_plugin_sets(PluginSet(default_plugins(release)), spec.point("multiPoint"))
+    # Only the names of the extension points are needed here, so no plugins are passed.
     replayed_points = _plugins_by_point({}, release).keys()
     # The further points are read only to find the unmodelled plugins there.
     point_names = (*replayed_points, "reserve", "permit", "preBind", _QUEUE_SORT_POINT)

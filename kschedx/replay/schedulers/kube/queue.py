@@ -128,6 +128,7 @@ class SchedulingQueue(PriorityQueue):
             self.flush_backoff(now)
         if self.peek() is None:
             return
+        # If no pod is active, `peek` has found one that may be tried during its back-off.
         next_sub_queue = self._active or self._backoff
         for entry, plugins in next_sub_queue.take_while(rejected_by):
             failed = QueuedPod(entry.pod, now, self._next_sequence(), entry.attempts + 1, plugins)
@@ -184,7 +185,7 @@ class SchedulingQueue(PriorityQueue):
                 timestamp = entry.timestamp
                 attempts = entry.attempts
                 backoff_end = self.backoff_end(entry) if self._is_backing_off(entry, now) else None
-            if backoff_end is None:
+            if backoff_end is None:  # the pod's back-off is already over
                 self._active.add(entry, sort_key)
             else:
                 self._backoff.add(entry, (backoff_end, *sort_key))

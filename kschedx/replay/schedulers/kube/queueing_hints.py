@@ -4,6 +4,7 @@ kube-scheduler does not retry an unschedulable pod after every change. It asks t
 rejected the pod whether the event may help. For example, a pod that NodePorts rejected is requeued
 when a pod with a conflicting host port is deleted. A simulation needs this to know when, and so in
 which order, pods get their next attempt. In this module, `waiting` is the unschedulable pod.
+In a node event, `old` is None if the node was added, and `new` is None if it was deleted.
 
 Upstream: plugins/*/ EventsToRegister and isSchedulableAfter* (v1.30.14 to v1.37.2),
 backend/queue/scheduling_queue.go isPodWorthRequeuing, framework/events.go

@@ -4,6 +4,10 @@ A simulation schedules many equal pods, such as the replicas of a Deployment, an
 change between two attempts. `FilterResultCache` remembers whether and why each node rejects such a
 pod, so that only the changed nodes are filtered again. A NodeView is an immutable node with its
 pods: as long as the object is the same, nothing on that node has changed.
+
+The values of `FilterResult` are ordered. FITS is the lowest, and NOT_CHECKED (a filter could not be
+evaluated) comes next. Every higher value is a rejection; UNSCHEDULABLE is the one that evicting
+pods may lift. With `every=False`, `Filters.trace` stops at the first filter that rejects the node.
 """
 
 from __future__ import annotations
@@ -97,7 +101,9 @@ class FilterResultCache:
         are listed). This class clears it when it is outdated.
         """
         self._ignoring_pods = {plugin.name for plugin, _ in filters.leading_label_plugins()}
+        """The plugins at the start of the filter order that do not look at a node's pods."""
         self._reading_one_node = {plugin.name for plugin, _ in filters.leading_node_plugins()}
+        """The plugins at the start of the filter order that read only the pod and one node."""
 
         # Nodes with the same taints, cordon and relevant labels are ruled out a group at a time.
         remaining_names, ruled_out_groups = filters.split_nodes(cluster)
@@ -157,7 +163,7 @@ class FilterResultCache:
                 self.preemption_decisions = {}
 
     def _rejects_regardless_of_pods(self, name: str) -> bool:
-        """Return whether the node rejects the pod regardless of which pods run on it."""
+        """Return whether the node's taints, cordon or labels alone reject the pod."""
         plugin, _, _ = self._by_node.get(name, _FITS)
         return plugin in self._ignoring_pods
 

@@ -57,6 +57,7 @@ class LegacyScheduler(PodByPodScheduler):
         if self.serves(pod):
             return None
         name = pod.pod.spec.scheduler_name
+        # No predicate gives this verdict, so the plugin's name is empty.
         return PluginResult("", (SchedulerNotServed(name, self.scheduler_names),))
 
     def not_modelled(self, pod: PodView) -> tuple[str, ...]:

@@ -70,7 +70,8 @@ class LegacyDecisions(Decisions):
         if not (self.scheduler.serves(pod) and cluster.nodes):
             return None
         predicates = self._prepare(pod, cluster)
-        # An entry holds one certain rejection for each node, so it cannot represent these cases.
+        # An entry holds one certain rejection for each node. It cannot represent a pod that fails
+        # before any node is tried, checks that kschedx cannot make, or several rejections per node.
         if (
             predicates.rejection
             or predicates.not_checked
@@ -135,6 +136,7 @@ class _NodeResults:
     def _record(self, trace: NodeTrace) -> None:
         """Store the result of the predicates on one node."""
         verdict = trace.reported_verdict
+        # Is there no sure rejection? The outcomes up to NOT_CHECKED mean "fits" or "unknown".
         if (
             verdict is None
             or verdict.outcome <= FilterResult.NOT_CHECKED

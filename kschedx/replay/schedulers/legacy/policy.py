@@ -266,6 +266,7 @@ def _resolve_priorities(entries: Sequence[PriorityPolicy] | None, hard_weight: i
     if sum(entry.weight for entry in chosen.values()) > MAX_INT64 // MAX_PRIORITY:
         raise ConfigurationError("priorities: the weights are too large")
     affinity = chosen.get(InterPodAffinity.name)
+    # A priority with an `argument` can have any name, so its class is checked as well.
     if hard_weight and affinity is not None and isinstance(affinity.priority, InterPodAffinity):
         chosen[affinity.name] = affinity._replace(priority=InterPodAffinity(hard_weight))
     return tuple(chosen.values())

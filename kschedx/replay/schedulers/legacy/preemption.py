@@ -4,6 +4,9 @@ It answers "would this Pending pod evict others, and which ones?". A "dry run" t
 lower priority off one node. If the Pending pod then fits, it puts back as many of them as possible,
 and the rest are the victims. The nodes are then ranked by their victims.
 
+Outcomes are ordered: FITS, NOT_CHECKED (unknown), UNSCHEDULABLE (eviction may help), UNRESOLVABLE.
+So an outcome above NOT_CHECKED is a sure rejection.
+
 Upstream: pkg/scheduler/core/generic_scheduler.go (v1.11.10), Preempt, selectVictimsOnNode,
 pickOneNodeForPreemption.
 Differences: all nodes that tie are reported; upstream takes one of them.

@@ -37,6 +37,7 @@ def _unmet_requirements(term: NodeTerm, node: NodeView) -> tuple[FailedRequireme
             )
     for written, parsed_field in zip(term.term.match_fields, term.fields, strict=False):
         field, must_equal, value = parsed_field
+        # `must_equal` is true for the operator In. Any field but the name compares as empty.
         node_value = node.name if field == NODE_NAME_FIELD else None
         is_equal = (node_value or "") == value
         if is_equal is not must_equal:
@@ -87,6 +88,7 @@ def ports_in_use(ports: Sequence[HostPort], node: NodeView) -> Iterator[HostPort
     if not ports or not node.host_ports:
         return
     # The node's own list of ports shows whether there is a conflict. Only then are its pods read.
+    # That list does not say which pod holds a port, so the holder is left empty.
     in_use = HostPorts(("", port) for port in node.host_ports)
     taken = [wanted for wanted in ports if in_use.holder(wanted) is not None]
     if not taken:

@@ -6,6 +6,9 @@ for each plugin that does not accept the node. A verdict's outcome is NOT_CHECKE
 tell, and any greater outcome is a rejection. Preemption uses the same methods for its "dry runs",
 in which pods are taken off a node to see whether the pod then fits.
 
+Two attributes come from the base class `Rules`. `not_checked` holds the NOT_CHECKED verdicts that
+apply to every node. `narrowed_to` is None unless a PreFilter has limited the pod to certain nodes.
+
 Upstream: pkg/scheduler/framework/runtime/framework.go (v1.35.4), RunFilterPluginsWithNominatedPods;
 pkg/scheduler/core/generic_scheduler.go (v1.11.10), podFitsOnNode.
 Differences: all plugins can run, not only those up to the first rejection.

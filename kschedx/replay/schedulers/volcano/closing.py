@@ -4,6 +4,9 @@ A session is one scheduling cycle. Volcano calls a PodGroup a "job", and a pod a
 computes what a user would see with `kubectl describe`: each PodGroup's phase, and texts such as
 "1/3 tasks in gang unschedulable: pod group is not ready, 3 Pending, 3 minAvailable".
 
+A job is `ready` if enough of its tasks have a node for it to start. A PIPELINED task has reserved
+room that terminating pods still hold. `task.last` is the task's last step that was undone, or None.
+
 Upstream: pkg/scheduler/framework/session.go (closeSession, jobStatus), job_updater.go,
 cache/cache.go (RecordJobStatusEvent), api/job_info.go (FitError, TaskSchedulingReason),
 plugins/gang (OnSessionClose) (v1.15).
@@ -121,6 +124,7 @@ def _pod_condition(task: Task, errors: Mapping[str, str]) -> UnschedulableCondit
             UNSCHEDULABLE,
             f"Pod {task.key} can possibly be assigned to {placement.node}, "
             "once resource is released and minAvailable is satisfied",
+            # The pod is nominated only if other pods were evicted for it.
             nominated=placement.node if placement.evicted else "",
         )
     if placement.status is TaskStatus.PENDING:

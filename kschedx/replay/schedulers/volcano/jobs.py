@@ -117,14 +117,17 @@ class Task:
             pod_requests(pod, view.accounting, use_status=False, pod_level=False)
         )
         self.best_effort = self.request.empty
+        """Whether the pod requests no resources."""
         preemptable = meta.annotations.get(PREEMPTABLE_KEY, meta.labels.get(PREEMPTABLE_KEY))
         self.preemptable = preemptable is None or preemptable in _TRUE_WORDS
         self.never_preempts = spec.preemption_policy == PREEMPT_NEVER
         gates = {gate.name for gate in spec.scheduling_gates}
         self.gated = bool(gates)
         self.only_queue_gate = gates == {QUEUE_GATE}
+        """Whether the pod's only scheduling gate is Volcano's own."""
         self.status = _initial_status(view)
         self.node = spec.node_name
+        """The name of the task's node; "" if it has none."""
         self.evicted = False
         """Whether other pods were evicted to free resources for this task."""
         self.last: TransactionContext | None = None

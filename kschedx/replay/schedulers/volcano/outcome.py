@@ -3,7 +3,8 @@
 A `Batch` has the state of every queue, PodGroup ("job") and pod ("task"). It also has what Volcano
 itself does not publish: a typed "cause" for each group or pod that does not start, such as a queue
 that has used up its share. A "pipelined" task has reserved room on a node, and waits for
-terminating pods to free it.
+terminating pods to free it. `task.last` is the task's last placement or eviction that the session
+has undone, or None.
 """
 
 from collections import Counter
@@ -212,10 +213,13 @@ def _will_get_room(task: Task, job: JobInfo, session: Session) -> bool:
     eviction, the filters no longer see that pod. The action may then pipeline a task beside a pod
     that the task must avoid. This repeats in every session, and nothing is evicted or bound.
     """
+    # Room is on its way if the session evicts a pod from the task's node, or for the task's job.
     for victim, _, evictor in session.evictions:
         if victim.node == task.node or (evictor is not None and evictor.job is job):
             return True
     node_tasks = session.nodes[task.node].tasks.values()
+    # Otherwise a pod must be leaving already, and no attempt may have found that the task fits
+    # no node.
     has_terminating_pod = any(other.status is TaskStatus.RELEASING for other in node_tasks)
     return has_terminating_pod and task.uid not in session.fit_errors.get(job.key, ())
 
@@ -260,8 +264,8 @@ def _why_not_started(
 def _blame_full_cluster(cause: Cause, session: Session) -> Cause:
     """Blame the full cluster, not the queue, if a queue's share is already the whole cluster.
 
-    A BeyondDeserved cause ("the queue would exceed its share") becomes ClusterFull if the share is
-    the whole cluster for every lacking resource. Other causes are returned unchanged.
+    A QueueShareExceeded cause becomes ClusterFull if the share is the whole cluster for every
+    lacking resource. Other causes are returned unchanged.
     """
     if not isinstance(cause, QueueShareExceeded):
         return cause

@@ -3,7 +3,8 @@
 The actions allocate, backfill, preempt and reclaim all search for nodes this way, each with its own
 filter. A filter returns "verdicts", one for each plugin that rejects the node, and a `NodeTrace`
 holds those of one node. Tasks that the plugins cannot tell apart have the same "shape", which is
-the key under which their results are cached until a node's pods change.
+the key under which their results are cached until a node's pods change. The shape is None if the
+results also depend on other nodes, and so cannot be cached.
 
 Upstream: pkg/scheduler/util/predicate_helper.go, scheduler_helper.go (v1.15).
 Differences: all nodes are checked. Of several best nodes the first wins, not a random one.
@@ -74,7 +75,7 @@ class NodeSearch:
         if filter_shape is None or score_shape is None:
             return None
         uniform_score = session.uniform_score(task)
-        if uniform_score is None:
+        if uniform_score is None:  # the plugins that compare nodes may not score them all the same
             return None
         rejections = self._cached_rejections(task, filter_shape)
 

@@ -3,7 +3,8 @@
 A session is one scheduling cycle, in which Volcano runs its configured actions, such as enqueue and
 allocate. Whether a pod starts depends on its PodGroup and on the other queues, so even a question
 about one pod runs a whole session. The result is a `Batch` for the cluster, from which an
-`Attempt`, the result for one pod, is derived.
+`Attempt`, the result for one pod, is derived. A verdict that comes from no plugin has "" as its
+plugin's name.
 
 Upstream: pkg/scheduler/scheduler.go runOnce (v1.15).
 Differences: gangpreempt and gangreclaim are not modelled.
@@ -159,7 +160,7 @@ class VolcanoScheduler(Scheduler):
             not_modelled=result.batch.not_modelled,
             may_reject=result.batch.may_refuse,
         )
-        if attempt.held is not None:
+        if attempt.held is not None:  # the pod is not tried at all
             return attempt
         group = result.batch.groups.get(group_of(pod))
         if member is None or group is None:

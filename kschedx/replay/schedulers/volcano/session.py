@@ -232,7 +232,7 @@ class Session(SessionState):
         The first tier in which a plugin votes decides. Within a tier, a vote against wins.
         """
         for tier in self._callbacks_by_tier["job_pipelined"]:
-            answers = [callback(job) for callback in tier]
+            answers = [callback(job) for callback in tier]  # None is an abstention
             if False in answers:
                 return False
             if True in answers:
@@ -279,7 +279,7 @@ class Session(SessionState):
                 allowed: list[Task] | None = choose_victims(evictor, candidates)
                 if allowed is None:  # the plugin abstains
                     continue
-                if not allowed:
+                if not allowed:  # the plugin protects all candidates, so the next tier is asked
                     victims = []
                     break
                 if victims:

@@ -37,11 +37,13 @@ def victims_for(session: Session, job: JobInfo) -> Iterator[BatchVictim]:
     Only nodes on which that pod could run are searched. If a rule protects a pod from eviction, the
     pod is yielded with that rule. `session` must not have run any action yet.
     """
+    # The job's next pod is the first pending one that has requests and no scheduling gate.
     task = next(
         (member for member in job.pending() if not member.gated and not member.best_effort), None
     )
     if task is None or session.pre_predicate(task) is not None:
-        return
+        return  # no pod waits, or it is rejected on all nodes whatever is evicted
+    # `preemptive` returns why the queue may not evict the pods of other queues, if it may not.
     may_reclaim = session.preemptive(session.queues[job.queue], task) is None
     for node in session.nodes.values():
         if is_unresolvable(session.predicate(task, node)):

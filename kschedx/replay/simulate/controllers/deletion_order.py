@@ -78,6 +78,7 @@ class DeletionOrder:
         if self._world.choices.by_chance:
             # This simulation samples at random, as the choice also decides who has to be preempted.
             return equals[self._world.choose(len(equals))]
+        # Without a replacement or a pending pod, nothing could use the freed room.
         if len(equals) < 2 or not (self._replacement or cluster.waiting):
             return equals[0]
         pod_by_effect: dict[_FitsAfterDeletion, LivePod] = {}
@@ -133,7 +134,7 @@ class DeletionOrder:
         owners = {(store.workload_of(live), live.owner) for live in pending if live.owner}
         for workload, replica_set in owners:
             if workload is None or workload == replica_set:
-                continue
+                continue  # the workload owns its pods directly, so it has no other ReplicaSet
             for live in store.pods_of_workload(workload):
                 if live.node == node.name and live.owner != replica_set:
                     return True

@@ -90,7 +90,7 @@ class DisruptionController:
                 continue
             budget = world.snapshot.all(PodDisruptionBudget)[key]
             health = _count_health(budget, initial.covered_pods(key), initial.store.workloads)
-            if health is None:
+            if health is None:  # the replica count of a covered workload is unknown
                 continue
             if health.expected and budget.status.sync_failed:
                 # The real controller fails for a reason that the snapshot does not show. That
@@ -130,6 +130,7 @@ class DisruptionController:
             )
             self._covered_pod_keys[key] = pod_keys
             is_affected = pod_keys != previous_pod_keys or budget in budgets
+            # A budget without a selector covers no pod, so there is nothing to count.
             if budget.spec.selector is not None and is_affected:
                 health = _count_health(budget, pods, world.store.workloads)
                 if health is not None:

@@ -282,6 +282,7 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
             with_surge = wanted_groups(replicas, limits, unfinished=replicas)
             self._group_count = replicas if is_scaling_up else with_surge
         elif is_scaling_up or (self._partition == 0 and count == replicas):
+            # Groups are only added, or there is nothing left to release or to remove.
             self._group_count = replicas
         else:
             # An update or a scale-down is under way. The partition never rises in it.
@@ -373,7 +374,7 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
         if leader is None or not leader.active:
             return []
         if index >= self._group_count or index in self._restarting:
-            return []
+            return []  # the group is being removed, or waits until all its pods are gone
         if item.spec.startup_policy == "LeaderReady":
             if not leader.ready:
                 return []

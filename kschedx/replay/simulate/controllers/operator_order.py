@@ -5,6 +5,9 @@ describes. The rules sort the pods into *roles* that are replaced one after anot
 replaces the replicas first and the primary last. ECK, the operator of Elasticsearch, also keeps its
 *tiers* available, such as the hot data nodes. The simulated controllers call `next_deletions` in
 each sync of a rollout.
+
+A *guard* is a safety check of the operator, which `rules.guards_off` may switch off. The *budget*
+is `rules.max_unavailable`, the number of pods that may be down at once.
 """
 
 from __future__ import annotations
@@ -59,7 +62,7 @@ def replacement_order(
 
 def next_deletions(slots: Sequence[Slot], rules: PodReplacement) -> Iterator[LivePod]:
     """Yield the outdated pods that the operator deletes now. `slots` are in its order."""
-    if rules.unready_first:
+    if rules.unready_first:  # within each role, the pods that are down go first
         unready = [slot for slot in reversed(slots) if slot.down]
         ready = [slot for slot in slots if not slot.down]
         slots = sorted(unready + ready, key=lambda slot: rules.roles.index(slot.role))
@@ -87,7 +90,7 @@ def next_deletions(slots: Sequence[Slot], rules: PodReplacement) -> Iterator[Liv
             yield old_pod
             down.append(slot)
         elif old_pod and not rules.passes_waiting_pods:
-            return
+            return  # this pod has to wait, and the operator does not go on to later ones
 
 
 def _waits_for_tier(slot: Slot, other: Slot, rules: PodReplacement) -> bool:

@@ -6,6 +6,10 @@ pods of one custom resource as a workload. The rules of each operator are a `Pod
 `model/ecosystem/pod_replacement.py`. They sort the pods into *roles*, such as replicas and primary,
 that are replaced one after another. As in a real cluster, a pod of a StatefulSet is recreated by
 that StatefulSet's controller, from the template that the operator wrote.
+
+A rule that ends in `_path` names the field of the custom resource that has a setting, and is "" if
+the operator has no such setting. `item.deletes_pods` is false if the operator leaves the deletion
+of old pods to its StatefulSets.
 """
 
 from __future__ import annotations
@@ -241,7 +245,7 @@ class OrderedController(Controller[NamedPods]):
         guard = dict(rules.bad_health).get(self._health)
         if guard is None or guard in rules.guards_off:
             return set()
-        if guard is not Guard.DEGRADED:
+        if guard is not Guard.DEGRADED:  # any bad health but yellow blocks all pods
             return set(images)
         # In yellow health, a pod restarts only for a new version, or if it is the only pod.
         if len(images) <= 1:
@@ -379,9 +383,8 @@ class OrderedController(Controller[NamedPods]):
             if _quality_of_service(spec) != _quality_of_service(live.pod.spec):
                 continue
             if _has_room_to_resize(node, live.view, world.views.of(resized)):
-                world.retry_pending_pods(
-                    world.update_pod(live, resized)
-                )  # a smaller pod frees room for others
+                # A smaller pod frees room for others.
+                world.retry_pending_pods(world.update_pod(live, resized))
                 self._made_from[pod.name] = pod.template
                 self._resized_count += 1
 

@@ -205,7 +205,7 @@ def _age_bucket(world: World, since: Seconds | None) -> int:
 
     The ReplicaSet controller compares pod ages on this scale, and deletes younger pods first.
     """
-    if since is None:
+    if since is None:  # the pod is not Ready, so it has no such age
         return 0
     age = world.now - since
     # Kubernetes takes the logarithm of the age in nanoseconds.

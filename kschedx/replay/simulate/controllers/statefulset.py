@@ -3,7 +3,8 @@
 It helps to predict whether a rollout or a drain gets stuck, for example because the replacement of
 `db-2` finds no node. Each sync is one `StatefulSetSync`, which acts on the `World`, the state of
 the simulation. A pod's *index* is its ordinal minus `spec.ordinals.start`. As in Kubernetes, a pod
-is *condemned* if its ordinal is outside the range that the StatefulSet wants.
+is *condemned* if its ordinal is outside the range that the StatefulSet wants. In `Revisions`,
+`update` is the newest revision, and `current` the one from before the update.
 
 Upstream: pkg/controller/statefulset/stateful_set_control.go, stateful_set_utils.go (v1.30.14 to
 v1.38.0-rc.0).
@@ -167,7 +168,7 @@ class StatefulSetSync:
         if reason := self._why_strategy_is_not_simulated():
             self.world.not_checked[str(self.owner)] = reason
         if self.item.recreates and self._delete_old_pods():
-            return
+            return  # the strategy Recreate creates no pod until all old ones are gone
         if self._scale() and self.spec.strategy == ROLLING_UPDATE:
             self.update()
         self._complete_update()
@@ -314,7 +315,7 @@ class StatefulSetSync:
         """
         limit = self.spec.max_unavailable
         targets = [index for index in reversed(self.replicas) if index >= self.spec.partition]
-        if limit is None:
+        if limit is None:  # the feature gate for maxUnavailable is off
             self._update_one_by_one(range(self.spec.replicas - 1, self.spec.partition - 1, -1))
         elif self.world.server.minor >= 37 and not self.spec.ordered:
             self._update_unavailable_first(targets, limit)

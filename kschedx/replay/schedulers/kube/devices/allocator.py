@@ -261,6 +261,8 @@ class Allocator:
                 return (), tuple(tuple(devices) for devices in search.holdings.chosen)
         except AbortedError as error:
             cause = error.cause
+            # PoolBlocksAll: an unusable pool keeps an `allocationMode: All` request from being met.
+            # Newer releases then reject only this node, instead of ending the attempt.
             fails_node_only = state.features.pools_fail_node_only and isinstance(
                 cause, PoolBlocksAll
             )

@@ -93,6 +93,7 @@ def _share_of_capacity(
         default = policy.default if policy is not None else None
         nano, text = _amount_and_text(capacity.value if default is None else default)
     elif to_nano(request) < 0 and features.capacity_by_domain:
+        # The releases with that feature (from 1.38 on) refuse a negative request before rounding.
         raise NotCountableError(
             name, f"capacity value is negative: request {canonical_quantity(request)}"
         )
@@ -196,7 +197,7 @@ def _divide_rounding_up(dividend: int, divisor: int) -> int:
 
 def _format_whole_units(value: int, *, binary: bool) -> str:
     """Format a number of whole units as a quantity, with a suffix such as Gi if `binary`."""
-    if value == _MIN_INT64:
+    if value == _MIN_INT64:  # the one int64 that cannot be negated; it is printed without a suffix
         return str(value)
     return format_exact(STORAGE, value) if binary else canonical_quantity(value)
 

@@ -108,6 +108,7 @@ def _device_requests(pod: Pod, resource: str, device_class: str) -> Iterator[Dev
     spec = pod.spec
     init_count = len(spec.init_containers)
     containers = (*spec.init_containers, *spec.containers)
+    # One entry per container: None for an ordinary init container, or one that needs no device.
     long_running: list[DeviceRequest | None] = [None] * len(containers)
     for index, container in enumerate(containers):
         if index >= init_count or container.restartable:  # a regular container or a sidecar

@@ -79,7 +79,7 @@ def with_findings(cause: C, state: PodDevices, node: NodeView) -> C:
         UnusablePool(*pool, gate=PARTITIONS_GATE) for pool in state.inventory.ignored_pools(node)
     ]
     cause = replace(cause, requests=tuple(requests), pools=(*unusable, *ignored))
-    if cause.missing:
+    if cause.missing:  # some request lacks devices even on its own
         return cause
     # There are enough devices for each request on its own, so only their combination fails.
     return replace(cause, stopped_at=_deepest_dead_end(state, node, wanted))

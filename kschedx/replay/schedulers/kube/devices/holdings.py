@@ -147,10 +147,11 @@ class Holdings:
     def is_busy(self, claim_index: int, request: WantedRequest, device: PublishedDevice) -> bool:
         """Return whether another claim or an earlier request already holds the device."""
         holders = self._taken.get(device.id, ())
+        # An ordinary request needs a device that no claim holds, of this pod or in the cluster.
         if not request.admin_access and (holders or self.is_allocated(device)):
             return True
         if not (request.admin_access or self.features.admin_access_not_exclusive):
-            return False
+            return False  # in these releases, `holders` has covered admin access as well
         # Admin access may overlap with other claims, but one claim never gets a device twice.
         return claim_index in holders or claim_index in self._taken_as_admin.get(device.id, ())
 
@@ -168,6 +169,7 @@ class Holdings:
         Both the scheduler and the node must support the field.
         """
         scheduler_supports = self.features.allocates_optional_operations
+        # None stands for a release whose device search does not look at the field.
         if scheduler_supports is None or not device.slice.spec.skip_node_operations:
             return True
         return (
@@ -255,7 +257,8 @@ class Holdings:
             chosen = ChosenDevice(request, device, consumed, uses_counters, is_share=True)
         else:
             chosen = ChosenDevice(request, device, consumes_counters=uses_counters)
-        # For other requests, the search has already checked that enough capacity is left.
+        # Only `allocationMode: All` needs this check of the capacity that is left. For other
+        # requests, the search has already made it.
         if (
             request.takes_all
             and features.consumable_capacity
@@ -312,10 +315,9 @@ class Holdings:
     def _reserve_counters(self, device: PublishedDevice) -> bool:
         """Consume the device's shared counters and return True, if its pool has enough left."""
         remaining = self.counters_left(device.pool)
+        # An overdrawn counter blocks all devices of the pool, even those that do not use it.
         if any(amount < 0 for amount in remaining.values()):
-            return (
-                False  # the pool is overdrawn, if only on a counter that this device does not use
-            )
+            return False
         for counter, amount in device.counters:
             remaining[counter] -= amount
         if all(remaining[counter] >= 0 for counter, _ in device.counters):

@@ -304,6 +304,7 @@ class Inventory:
         It ignores slices that need a disabled feature, such as partitionable devices.
         """
         if not self.features.partitions:
+            # With `separate_counters`, a slice holds either counters or devices, never both.
             has_only_counters = slice_.has_counters and self.features.separate_counters
             if has_only_counters or slice_.spec.per_device_node_selection is not None:
                 return False
@@ -313,6 +314,7 @@ class Inventory:
 
     def _applies_to_node(self, slice_: _Slice, node: NodeView) -> bool:
         spec = slice_.spec
+        # In some releases, a slice with shared counters applies even to nodes it does not select.
         if (
             slice_.has_counters
             and self.features.counters_apply_to_all_nodes
@@ -347,7 +349,7 @@ class Inventory:
                     and _uses_compatibility_groups(slice_)
                 )
             ]
-            if len(all_slices) != expected:
+            if len(all_slices) != expected:  # the pool is incomplete, and offers no devices
                 return DevicePool(
                     pool_id, slice_count=len(all_slices), expected_slice_count=expected
                 )

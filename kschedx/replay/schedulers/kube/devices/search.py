@@ -152,6 +152,7 @@ class DeviceSearch:
                 )
             total += device_count
         if total > MAX_DEVICES_PER_CLAIM:
+            # Releases without `limit_by_request` report only the total, and name no request.
             raise AbortedError(TooManyDevices(claim.key, "", total, 0, MAX_DEVICES_PER_CLAIM))
         self.holdings.constraints[claim_index] = [
             self._build_constraint(claim.key, index, spec)
@@ -183,7 +184,8 @@ class DeviceSearch:
                     RequestNotSupported(request.claim, request.name, "DRAAdminAccess")
                 )
             if request.takes_all:
-                # Before 1.36, the second subrequest gets the cached selector results of the first.
+                # Before 1.36 (no `tries_each_set_once`), the second subrequest gets the cached
+                # selector results of the first.
                 cache_index = index if self.features.tries_each_set_once else max(index - 1, 0)
                 self._required_devices[request] = self._all_matching_devices(
                     request, match_caches[cache_index]
@@ -222,6 +224,7 @@ class DeviceSearch:
         """
         if not self.features.consumable_capacity:
             return True
+        # Older releases compare with the capacity that is left, newer ones with the total.
         if not self.features.all_uses_total_capacity:
             return self.holdings.has_capacity_for(request, device)
         needed = shares_of(request, device, self.features, device.spec.name)
@@ -425,6 +428,7 @@ class DeadEnds:
 
     def _device_key(self, device: PublishedDevice, start: int) -> Hashable:
         """Return what stands for a chosen device in the key of a search state."""
+        # If `start` is 0, all devices are candidates, and their positions make no difference.
         if start and self._positions[device] >= start:
             # The choice takes this device from the remaining candidates, so its identity matters.
             return device

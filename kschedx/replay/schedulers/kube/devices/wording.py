@@ -30,6 +30,7 @@ def _claim_not_owned_text(cause: devices.DeviceClaimOfAnotherPod, release: Relea
 
 
 def _unsupported_request_text(cause: devices.RequestNotSupported) -> str:
+    # `gate` is the disabled feature gate that the request needs, or "" if its type is unknown.
     if cause.gate == "DRAAdminAccess":
         return (
             f"claim {cause.claim}, request {cause.request}: admin access is requested, but the "
@@ -70,7 +71,7 @@ def _pod_level_text(cause: devices.PodLevelTooSmall) -> str:
 
 
 def _too_many_devices_text(cause: devices.TooManyDevices) -> str:
-    if not cause.request:
+    if not cause.request:  # older releases do not say which request exceeds the limit
         return (
             f"claim {cause.claim}: number of requested devices {cause.adding} exceeds the claim "
             f"limit of {cause.limit}"

@@ -98,7 +98,8 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin, 
             try:
                 claims_of(pod.pod, cluster.snapshot)
             except UnusableError as error:
-                # A claim that the snapshot merely lacks does not hold the pod back.
+                # Only an outcome above NOT_CHECKED is a sure rejection. A claim that may exist,
+                # but was not read into the snapshot, does not hold the pod back.
                 if error.cause.outcome > FilterResult.NOT_CHECKED:
                     yield error.cause
 
@@ -118,7 +119,7 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin, 
         except UnusableError as error:
             return Prepared(rejects=(error.cause,))
         if not (claims or may_use_device_class):
-            return SKIP
+            return SKIP  # no entry of `spec.resourceClaims` has turned out to need a claim
         if gates := self.release.unreplayed_device_gates:
             return Prepared(rejects=(NotModelled(f"the feature gate {gates[0]}"),))
         return self._allocator.prepare(pod, cluster, claims)

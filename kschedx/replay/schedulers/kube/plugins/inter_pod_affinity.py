@@ -4,6 +4,9 @@ For the "new pod", which is being scheduled, PreFilter counts the pods that matc
 topology domain, such as a zone. It also counts the running pods that "repel" the new pod, because
 their own required anti-affinity selects it. Filter then looks up the domains of one node.
 
+A term's `namespace_selector` is NOTHING if the term has none. An `empty` selector is the opposite:
+it selects every namespace. In a `PairCounts`, `base` has the counts from before any dry run.
+
 Upstream: plugins/interpodaffinity/plugin.go, filtering.go, scoring.go (v1.35.4), PreFilter, Filter,
 AddPod, RemovePod, PreScore, Score, NormalizeScore, mergeAffinityTermNamespacesIfNotEmpty,
 getExistingAntiAffinityCounts, getIncomingAffinityAntiAffinityCounts, processExistingPod.
@@ -309,6 +312,7 @@ class _AffinityState(Record):
             (self._repelling_causes, self.repelling.keys or self.perhaps_repelling),
         ):
             causes = list(check(labels)) if is_needed else []
+            # An outcome above NOT_CHECKED (unknown) is a sure rejection.
             if causes and causes[0].outcome > FilterResult.NOT_CHECKED:
                 yield from causes
                 return
@@ -492,7 +496,7 @@ class InterPodAffinity(KubePlugin, FilterPlugin, ScorePlugin):
         rule_sets = (affinity.pod_affinity, affinity.pod_anti_affinity) if affinity else ()
         has_preferred_terms = any(rules.preferred for rules in rule_sets if rules is not None)
         if self.ignore_preferred_terms_of_existing_pods and not has_preferred_terms:
-            return None
+            return None  # the plugin does not score this pod
         if pod.affinity.errors:
             complaint = pod.affinity.error_message(self.release.minor)
             raise CycleError(

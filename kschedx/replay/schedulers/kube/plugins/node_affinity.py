@@ -124,6 +124,7 @@ class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
         required = RequiredNodeAffinity.of(pod.pod)
         if required.terms is None and not required.labels and self.added_required is None:
+            # There is nothing to filter by: no required affinity, nodeSelector or `addedAffinity`.
             return Prepared(required, skip=True)
         rules = pod.pod.spec.node_affinity
         # If the terms name their nodes, as those of a DaemonSet's pod do, only these are filtered.
@@ -150,7 +151,7 @@ class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
     ) -> Iterable[Sequence[NodeView]]:
         """Group the nodes by the labels that `filter` reads, so that one per group is filtered."""
         keys = self.deciding_labels(state)
-        if not keys:
+        if not keys:  # no labels to group by, so each node is a group of its own
             return cluster.index.one_per_group
         return cluster.index.by_labels(tuple(sorted(keys))).values()
 

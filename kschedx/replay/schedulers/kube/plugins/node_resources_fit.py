@@ -126,6 +126,7 @@ class NodeResourcesFit(KubePlugin, NodeFilter, ScorePlugin):
         return requests_for_scoring(pod, self.scoring.resources, self.release)
 
     def score(self, state: Sequence[int], node: NodeView) -> int:
+        # With `stand_ins`, a missing cpu or memory request counts as a default amount.
         return self.scoring.score(
             resource_usages(node, self.scoring.resources, state, stand_ins=True)
         )

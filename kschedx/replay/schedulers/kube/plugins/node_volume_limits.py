@@ -4,6 +4,7 @@ This is the plugin behind "node(s) exceed max volume count". For each driver, it
 that the pod would attach to those already on the node, and compares the sum with the limit in the
 node's CSINode. If the snapshot (the objects read from the cluster) lacks something that the count
 needs, the plugin reports a `SnapshotLacks` cause, which means that the result is unknown.
+Its outcome is NOT_CHECKED, and every outcome above that is a sure rejection.
 
 Upstream: plugins/nodevolumelimits/csi.go, utils.go (v1.35.4), PreFilter, Filter.
 Differences: every driver over its limit is reported. If several drivers are not installed, kschedx
@@ -78,6 +79,7 @@ class AttachableVolume(Record):
 
     handle: VolumeId
     plugin: InTreePlugin | None = None
+    """The volume's in-tree plugin; None for a native CSI volume."""
 
 
 class FailingVolume(Record):
@@ -125,7 +127,7 @@ class AttachableVolumes:
     def _look_up(self, pod: Pod) -> Iterator[PodVolume]:
         for volume in pod.spec.volumes:
             name = claim_name(pod, volume)
-            if name is None:
+            if name is None:  # the volume does not use a claim
                 result = _look_up_inline(volume)
             else:
                 result = self._volume_of_claim(pod, volume, name)
@@ -294,7 +296,7 @@ class NodeVolumeLimits(KubePlugin, ClaimFilter):
             elif snapshot.read(PersistentVolume):
                 anywhere = _attachable_anywhere(cluster, volumes)
             else:
-                anywhere = None
+                anywhere = None  # nothing shows which volumes may still be attached
         return Prepared(
             VolumeLimitsState(
                 wanted,
@@ -342,7 +344,7 @@ class NodeVolumeLimits(KubePlugin, ClaimFilter):
             tally.unknown.append(volume)
             return
         if isinstance(volume, ClaimMissing):
-            return
+            return  # a missing claim of another pod adds no volume
         if volume.plugin is not None and not counts_as_csi(volume.plugin, csi_node, self.release):
             return  # an in-tree volume whose plugin has not migrated on this node
         if isinstance(volume, FailingVolume):

@@ -103,6 +103,7 @@ class VolumeRestrictions(KubePlugin, ClaimFilter):
 
     def filter(self, state: _ExclusiveVolumes, node: NodeView) -> Iterable[Cause]:
         conflicts = list(disks_in_use(state.disks, node))
+        # Disk conflicts are reported first. Without `uses`, no ReadWriteOncePod claim is taken.
         if conflicts or state.uses <= 0:
             return conflicts
         in_use = []

@@ -142,6 +142,7 @@ def _bound_volume(key: str, cluster: ClusterView) -> PersistentVolume | Cause | 
     name = claim.spec.volume_name
     if not name:
         if claim.uses_default_class and not snapshot.read(StorageClass):
+            # The claim names no class, and the snapshot cannot show whether there is a default.
             return SnapshotLacks.named("StorageClass", "that is the default")
         return _unbound_claim_cause(key, storage_class_name(claim), cluster)
     if not snapshot.read(PersistentVolume):

@@ -132,6 +132,7 @@ class MaxVolumeCount(ClaimFilter):
         if total - len(unread) <= self.limit:
             yield SnapshotLacks(unread[0], f"the {self.kind} volumes on the node")
         else:
+            # The 0 is the number of attached volumes that no pod uses, which 1.11 does not count.
             yield VolumeLimitReached(self.kind, len(attached), 0, len(new), self.limit)
 
     def _volumes_of(self, pods: Iterable[PodView], snapshot: Snapshot) -> Iterator[CountedVolume]:

@@ -97,7 +97,7 @@ class NodeAffinity(PriorityFunction):
         for preferred in affinity.preferred:
             expressions = preferred.preference.match_expressions
             if not preferred.weight or not expressions:
-                continue
+                continue  # such a term adds nothing to any node's score
             term = NodeTerm(NodeSelectorTerm(match_expressions=expressions))
             if not term.valid:
                 raise CycleError(_describe_invalid_term(expressions))

@@ -89,7 +89,7 @@ def _allocate_tasks(session: Session, job: JobInfo, tasks: Heap[Task]) -> Statem
             session.queue_refusals[task.uid] = cause
             continue
         if task.gated:
-            continue
+            continue  # it has only Volcano's own gate, but is not placed while that is there
         # Volcano assumes that a task fits no node if another task of its role has found none.
         if task.role and any(job.tasks[uid].role == task.role for uid in errors):
             errors[task.uid] = FitErrors(
@@ -160,7 +160,7 @@ def _can_still_start(job: JobInfo, errors: dict[str, FitErrors]) -> bool:
     as "worker", and can have a minimum of its own.
     """
     if job.min_available >= len(job.tasks):
-        return False
+        return False  # the job needs every one of its tasks
     failed_roles = {job.tasks[uid].role for uid in errors}
     if job.min_available < job.role_minimum_sum:
         # Volcano ignores the roles' minimums if their sum exceeds the job's minimum.

@@ -7,6 +7,9 @@ default, the highest-scoring node on which evictions help is taken. With
 enableTopologyAwarePreemption, the action instead compares dry runs on several nodes, like
 kube-scheduler.
 
+The session's `allocatable` (for the task's queue), `pre_predicate` (for all nodes at once) and
+`predicate` (for one node) return the reasons against a task. None or () means that there are none.
+
 Upstream: pkg/scheduler/actions/preempt/preempt.go, with topologyAwarePreempt (v1.15).
 Differences: network topologies and sub-jobs are not modelled. The dry runs begin at the first node;
 upstream may begin at any node. A dry run checks all predicates; upstream checks only pod affinity
@@ -169,7 +172,7 @@ def _preempt_on_node(
     """
     if not victims and node.lacking_resources(task.request):
         return False
-    if not node.fits_without(task.request, victims):
+    if not node.fits_without(task.request, victims):  # even evicting all of them is not enough
         return False
 
     def fits() -> bool:
@@ -204,7 +207,7 @@ def _waits_for_nominated_node(session: Session, task: Task) -> bool:
     if not name:
         return False
     node = session.nodes.get(name)
-    if node is None:
+    if node is None:  # as upstream, a task does not preempt while its nominated node is unknown
         return True
     verdicts = session.predicate(task, node)
     if not verdicts:  # the node passes the filters already

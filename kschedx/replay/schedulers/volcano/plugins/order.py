@@ -5,6 +5,9 @@ negative number if `left` goes first. `preemptable` (within a queue) and `reclai
 queues) return the candidates that the plugin allows to be evicted. A "starving" job may evict
 others. The base class `VolcanoPlugin` documents all callbacks.
 
+A job is `ready` if enough tasks have a node for it to start. A "role" is a kind of task, such as
+"worker", with a minimum of its own. A "best effort" task requests nothing, and counts as placed.
+
 Upstream: pkg/scheduler/plugins/{priority,gang,drf,conformance} (v1.15).
 Differences: gang's sub-jobs and drf's hierarchical mode are not modelled.
 """

@@ -125,7 +125,8 @@ class Predicates(VolcanoPlugin):
             if causes:
                 return (*verdicts, PluginResult(plugin.name, causes))
         if states is None:
-            # Upstream's other filters fail without what pre_predicate prepares.
+            # Upstream's other filters fail without what pre_predicate prepares. A verdict without
+            # causes stands for that failure.
             return (*verdicts, PluginResult(self.name, ()))
         for plugin in self._other_filters:
             if plugin.name not in states:

@@ -84,7 +84,7 @@ class QueueAccount:
         if self.queue.status.state != QUEUE_OPEN:
             return QueueNotOpen(self.queue.name, self.queue.status.state)
         requested = job.min_resources
-        if requested is None:
+        if requested is None:  # a PodGroup without `minResources` is always admitted
             return True
         taken = self.allocated.plus(self.inqueue)
         taken.sub(self.elastic)  # what jobs hold beyond their minimum does not keep a new job out
@@ -98,6 +98,7 @@ class QueueAccount:
 
 def _keeps_min_resources(job: JobInfo) -> bool:
     """Return whether the job's minResources are set aside for it in its queue."""
+    # "Inqueue" is the phase of a job that its queue has admitted, but that has not started yet.
     if job.phase == "Inqueue":
         return True
     return job.phase == "Running" and job.count(ALLOCATED_STATUSES) >= job.min_available

@@ -4,6 +4,9 @@ When a task (Volcano's word for a pod) fits several nodes, these scores decide w
 nodeorder runs kube-scheduler's score plugins with Volcano's own weights, and binpack prefers the
 fullest node. The base class `VolcanoPlugin` documents the methods that the plugins override.
 
+A kube-scheduler plugin's `prepare_score` returns its "state" for a task, or None if it gives that
+task no scores. Its last argument, the nodes to score, is () where they are not known yet.
+
 Upstream: pkg/scheduler/plugins/nodeorder/nodeorder.go, binpack/binpack.go (v1.15), with the scores
 of Kubernetes 1.36.
 Differences: none.

@@ -6,6 +6,9 @@ applies the result. It also handles the progress deadline, `restartAt` and `work
 ReplicaSet is named by the hash of its template, and the *stable* one runs the last version that was
 fully rolled out. A Rollout is *under test* if the simulation is about a change that affects it.
 
+In an `UpdateState`, `stable` and `current` are the hashes of the stable and the newest ReplicaSet.
+An update `is_promoted` once the new ReplicaSet has become the stable one.
+
 Upstream: argo-rollouts rollout/{controller,sync,restart}.go, utils/conditions (v1.10.2).
 Differences: a person promotes at once. A Rollout that is not under test stays in its pause.
 """
@@ -139,9 +142,8 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         step_count = len(item.canary.steps)
         reported_step = min(max(status.current_step_index or 0, 0), step_count)
         weights = status.canary.weights
-        if (
-            weights is None and item.canary.has_traffic_routing and stable
-        ):  # all traffic goes to the stable pods
+        if weights is None and item.canary.has_traffic_routing and stable:
+            # The status has no weights yet, so all traffic goes to the stable pods.
             to_stable = WeightDestination(item.canary.max_weight, stable)
             weights = TrafficWeights(WeightDestination(0, stable), to_stable)
         pause_starts = (
@@ -226,7 +228,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         if item.not_simulated or item.metadata.deletion_timestamp is not None:
             return
         if str(self.owner) in world.not_checked:
-            return
+            return  # the result is unknown already, as when its ReplicaSets were not read
         observed = self._follow_spec()
         if observed is None:
             return
@@ -386,7 +388,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
             self._progress_at = now
             self.timed_out = False
             if is_paused or is_healthy:
-                return
+                return  # no deadline runs, so no sync has to be planned for one
         if any(size.hash in self._deadlines for size in observed.older):
             return  # no timeout while an old ReplicaSet waits for its scale-down
         deadline = self._progress_at + self._deadline_seconds

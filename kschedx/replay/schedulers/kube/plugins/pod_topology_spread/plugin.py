@@ -3,7 +3,8 @@
 A domain is one value of the key, such as one zone. With 3 matching pods in zone a, 1 in zone b and
 a `maxSkew` of 1, a DoNotSchedule constraint rejects the nodes in zone a. The count in the emptiest
 domain is the "global minimum". ScheduleAnyway constraints only lower the scores of fuller domains.
-The counts are kept in a list, in which each constraint has an index, its `counts_index`.
+The counts are kept in a list, in which each constraint has a "slot", its `counts_index`. Before
+Kubernetes 1.33, constraints with the same topology key share a slot.
 
 Upstream: plugins/podtopologyspread/plugin.go, filtering.go, scoring.go (v1.35.4), PreFilter,
 Filter, AddPod, RemovePod, PreScore, Score, NormalizeScore, criticalPaths, TpValueToMatchNum.
@@ -510,7 +511,7 @@ class PodTopologySpread(KubePlugin, FilterPlugin, ScorePlugin):
         counted = [score for name, score in scores.items() if name not in state.ignored]
         lowest = min(counted, default=0)
         highest = max([0, *counted])
-        if highest == 0:
+        if highest == 0:  # all scored nodes are equally good
             return {name: 0 if name in state.ignored else MAX_NODE_SCORE for name in scores}
         normalized = {}
         for name, score in scores.items():

@@ -3,7 +3,8 @@
 A bound claim already has its volume, and the node must satisfy that volume's node affinity
 (`BoundClaims`). A "waiting" claim, whose StorageClass is WaitForFirstConsumer, needs an existing
 volume that the node can use, or a new one that can be provisioned for it (`choose_volumes`). A
-`SnapshotLacks` cause means that the result is unknown, because a kind of object was not read.
+`SnapshotLacks` cause means that the result is unknown, because a kind of object was not read. Its
+outcome is NOT_CHECKED; any other cause is a sure failure.
 
 Upstream: plugins/volumebinding/binder.go (v1.35.4), checkBoundClaims, tryTranslatePVToCSI,
 FindPodVolumes, findMatchingVolumes, checkVolumeProvisions, hasEnoughCapacity;
@@ -442,7 +443,7 @@ def _provision(claim: WaitingClaim, node: NodeView, chosen: ChosenVolumes) -> Ca
             if provisioning.has_provisioner
             else _no_volume_cause(claim)
         )
-    if not claim.has_size or provisioning.tracks_capacity is False:
+    if not claim.has_size or provisioning.tracks_capacity is False:  # surely no capacity check
         chosen.provisioned.append((claim, None))
         return None
     capacities = provisioning.capacities_for(node.labels)
@@ -452,6 +453,7 @@ def _provision(claim: WaitingClaim, node: NodeView, chosen: ChosenVolumes) -> Ca
     if large_enough is not None:
         chosen.provisioned.append((claim, large_enough))
         return None
+    # No known capacity is large enough. That is a failure only if the snapshot lacks nothing.
     if provisioning.tracks_capacity is None:
         needed_for = f"whether {provisioning.storage_class.provisioner} tracks its capacity"
         return SnapshotLacks("CSIDriver", needed_for)

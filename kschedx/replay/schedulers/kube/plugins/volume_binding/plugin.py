@@ -101,7 +101,7 @@ class VolumeBinding(KubePlugin, ClaimFilter, ScorePlugin):
         claims: list[PersistentVolumeClaim] = []
         for volume in pod.pod.spec.volumes:
             name = claim_name(pod.pod, volume)
-            if name is None:
+            if name is None:  # the volume does not use a claim
                 continue
             key = f"{pod.namespace}/{name}"
             claim = cluster.snapshot.get(PersistentVolumeClaim, key)
@@ -162,6 +162,7 @@ class VolumeBinding(KubePlugin, ClaimFilter, ScorePlugin):
                 problems.append(ClaimNotBound(key, name, storage_class is not None, volume_name))
         if problems:
             # If one claim certainly blocks the pod, those that could not be checked do not matter.
+            # The certain causes are those with an outcome above NOT_CHECKED.
             certain = [cause for cause in problems if cause.outcome > FilterResult.NOT_CHECKED]
             return Prepared(rejects=tuple(dict.fromkeys(certain or problems)))
         return Prepared(
