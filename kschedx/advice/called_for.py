@@ -4,6 +4,10 @@ For example, kschedx does not advise buying a node if correcting a misspelt labe
 function is the condition of one rule in `rules.py`, and returns True if the candidate (a possible
 fix) is to be shown only with --details. `problem.others` holds the candidates to compare it with.
 A condition that concerns only one kind of fix is in that kind's module under `remedies/`.
+
+A candidate is `replayed` if it was simulated, and `complete` if that has shown it to solve the
+whole problem. Its `codes` identify the kinds of its `edits`. `all_edits` also has the edits that a
+manual step stands for. The "culprit" is the recent change that is to blame for the problem.
 """
 
 from collections.abc import Iterator
@@ -92,6 +96,7 @@ def _tolerates_deliberate_taint(edit: Edit, problem: ProblemFacts) -> bool:
     tainted_in_evidence = _nodes_with_taint(edit.taint, problem.evidence.cluster)
     if not tainted_in_evidence:
         return False
+    # If no node has the taint now, the planned change adds it.
     return not tainted_now or all(map(is_control_plane, tainted_now))
 
 
@@ -103,6 +108,7 @@ def gives_up_change(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether the candidate undoes the user's change, although another fix makes it work."""
     working = list(_working_candidates(problem))
     if isinstance(candidate.edits[0], TakeBack):
+        # Only an alternative that costs nothing, and leaves no workload at risk, is better.
         alternatives = (other for other in working if not isinstance(other.edits[0], TakeBack))
         return any(
             not (other.drawbacks or other.still_at_risk or any(other.losses()))

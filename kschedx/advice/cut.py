@@ -2,7 +2,8 @@
 
 The answer as people read it, the card, has places for three fixes. The other candidates (possible
 fixes) are "details", which only --details shows. The field `rule` of a detail names the rule that
-keeps it off the card, and is empty for a candidate on the card.
+keeps it off the card, and is empty for a candidate on the card. A "main fix" stands on its own,
+whereas a "follow-up" removes a second cause, and is always listed after its main fix.
 """
 
 from collections import Counter
@@ -35,6 +36,7 @@ def order_and_fill_card(
     follow_ups = _group_follow_ups(candidates)
     main_fixes = (candidate for candidate in candidates if id(candidate) in follow_ups)
     ordered = sort_candidates(main_fixes, review.problem)
+    # Refill the card until no main fix on it fails in another order of events.
     while True:
         card = _fill_card(ordered, follow_ups, review.problem)
         failing = (fix for place, fix in enumerate(card) if not works_in_all_orders(fix, place))
@@ -54,6 +56,7 @@ def order_and_fill_card(
                 review.reject(candidate, NO_BETTER)
             else:
                 details.append(replace(candidate, rule=candidate.rule or NO_PLACE.name))
+    # A candidate that breaks a rule may be on the card for want of a better one. It is no detail.
     return [*(replace(shown, rule="") for shown in card), *details]
 
 

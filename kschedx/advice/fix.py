@@ -100,6 +100,7 @@ class Fix(FixFacts):
     def rows(self) -> tuple[Row, ...]:
         """The rows below the action: what the fix achieves and costs, and its commands."""
         rows = self.notes
+        # Without a title, the fix has not been described yet, so the step supplies its own rows.
         if not self.title and isinstance(step := self.edits[0], ManualStep):
             rows = (*step.untested_rows, *rows, *step.diff_rows)
         if len(self.diffs) > 1:

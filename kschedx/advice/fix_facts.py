@@ -143,8 +143,9 @@ class FixFacts(Record):
             return Losses(0, 0)  # what happens anyway is not charged to a fix
         effects = [effect for effect in self.effects if effect.workload not in giving_back]
 
+        # Without simulated effects, each evicted pod counts as one harmed workload.
         short = sum(effect.is_harmed for effect in effects) or len(self._unknown_victims)
-        if not giving_back:
+        if not giving_back:  # otherwise, a shrunk workload is taken to be one that gives room back
             short += sum(edit.shrinks_other for edit in self.edits)
         if self.outcome:
             # A rollout that the fix starts and that gets stuck counts even for `giving_back`.
@@ -152,6 +153,7 @@ class FixFacts(Record):
 
         down = sum(effect.goes_down and effect.is_serious for effect in effects)
         if not down:
+            # Fall back on the dips to no Ready pod, and then on what no simulation shows.
             down = sum(not dip.lowest for dip in self.dips) or int(self.may_stop_serving)
         return Losses(short + self.displaced_count + self.leaves_data, down)
 
@@ -245,6 +247,7 @@ class FixFacts(Record):
     @published
     def evicts(self) -> tuple[str, ...]:
         """Pods that are evicted as a result of the fix, as "namespace/name"."""
+        # `outcome.queue` is set if the workload waits for Kueue, whose admission is a dry run.
         if self.outcome is None or self.outcome.queue is not None:
             return self.dry_run_victims
         return self.outcome.victims if self.replayed else ()
@@ -284,7 +287,7 @@ class FixFacts(Record):
         if not outcome or outcome.waiting <= 1:
             return None
         if outcome.not_checked or outcome.drain or outcome.queue:
-            return None
+            return None  # the simulation is incomplete, or is about a drain or Kueue's admission
         return outcome.waiting
 
     @published
@@ -317,7 +320,7 @@ class FixFacts(Record):
         """Whether a complete simulation has shown that the fix cannot reach the goal."""
         if not self.outcome:
             return False
-        best = self.outcome.best
+        best = self.outcome.best  # the outcome in the most favourable order of events
         return not (best.not_checked or best.reaches_goal)
 
     @property

@@ -183,7 +183,7 @@ def _join_reasons(reasons: Iterable[str]) -> str:
 
 def _taint_harm(edit: AddToleration | RemoveTaint, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     key = edit.taint.key
-    if key in LEAVING:
+    if key in LEAVING:  # the taints of nodes that are about to be removed, each with its reason
         yield LEAVING[key]
     elif is_startup_taint(key):
         yield "the node is not ready for pods yet"
@@ -203,6 +203,7 @@ def _toleration_price(edit: AddToleration, pod: Pod, cluster: ClusterView) -> It
         if not _meant_for_control_plane(pod, cluster):
             yield "it runs on a node that is reserved for the control plane"
     elif purpose is not None and accepts_node_without_taint(key, pod, cluster):
+        # The taint is a well-known one, and the pod is not meant only for the nodes that have it.
         if purpose.reserved_for:
             yield f"it runs on a node that is reserved for {purpose.reserved_for}"
         elif purpose is GPU and not needs_devices(cluster.view(pod)):
@@ -287,7 +288,7 @@ def _overhead_harm(edit: LowerOverhead, pod: Pod, cluster: ClusterView) -> Itera
 def _pod_affinity_harm(edit: DropPodAffinity, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     """Forbid dropping a pod affinity if the pods that would satisfy it are only Pending."""
     if edit.anti:
-        return
+        return  # an anti-affinity needs no other pod
     partners = cluster.waiting_partners(cluster.view(pod))
     if partners:
         waits = inflect(len(partners), "waits", "wait")
@@ -316,6 +317,7 @@ def _has_ready_replica_like_edited_pod(edit: PodEdit, pod: Pod, cluster: Cluster
 
     workload = template_owner(pod, cluster.snapshot)
     after_edit = images_and_node_rules(edit.apply_to_pod(pod).spec)
+    # `as_read` is the cluster before any simulation. Only its pods have really been Ready.
     replicas = pods_of(cluster.snapshot.as_read or cluster.snapshot, workload) if workload else ()
     has_images = all(container.image for container in pod.spec.containers)
     return has_images and any(
@@ -362,6 +364,7 @@ def _deletion_price(edit: DeletePods, pod: Pod, cluster: ClusterView) -> Iterato
 
 
 def _forced_deletion_harm(edit: EndDeletion, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+    # `finalizers` has one tuple for each pod. A pod without any only waits for its kubelet.
     if any(edit.finalizers):
         yield "the cleanup that its finalizer waits for is skipped"
     if not all(edit.finalizers):

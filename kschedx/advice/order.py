@@ -4,6 +4,10 @@
 and then the kind of fix decides. After that, `PREFERENCES` move some fixes forward, depending on
 the culprit, which is the recent change that is to blame. For example, if a new pod template caused
 the problem, undoing it comes before adding nodes.
+
+A culprit consists of "suspects", which are single changes. A suspect `is_own` if it is a change of
+the pod's own workload, and has a `revision` if it is a past rollout. `problem.asked_priority` is
+the edit that `kschedx preempt` has found or was asked about, and None for other commands.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -140,7 +144,7 @@ def sort_candidates(candidates: Iterable[Candidate], problem: ProblemFacts) -> l
     # The first preference is applied last, so that it has the last word.
     for prefers in reversed(PREFERENCES):
         for place, candidate in enumerate(list(ordered)):
-            new_place = place
+            new_place = place  # ends as the foremost place of a fix that the candidate beats
             for earlier_place in _places_within_reach(candidate, ordered[:place], problem):
                 other = ordered[earlier_place]
                 if prefers(candidate, other, problem) and not prefers(other, candidate, problem):
@@ -152,7 +156,7 @@ def sort_candidates(candidates: Iterable[Candidate], problem: ProblemFacts) -> l
 def sort_key(candidate: Candidate, problem: ProblemFacts) -> tuple[float, ...]:
     """Sort by what was asked for, by reaching the goal, by losses, by kind, and then by size."""
     if rank := _rank_by_user_intent(candidate, problem):
-        return (-rank,)
+        return (-rank,)  # before all other keys, which start with 0 or 1
     # Of the fixes that fall short, those that place more pods come first. A step that only saves
     # more input for kschedx comes after all of them.
     progress = -1 if candidate.asks_for_more_input else candidate.placed_count or 0

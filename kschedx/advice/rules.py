@@ -4,6 +4,11 @@ A fix can work in a simulation and still be bad advice, such as buying a node wh
 could be corrected. Each entry of `FIX_RULES` has a name, a reason for the user, and a condition
 that is true if a candidate breaks the rule. Such a candidate is dropped, or with `keeps_detail`
 shown only with --details. A condition finds the competing candidates in `problem.others`.
+
+A candidate is `replayed` if it was simulated. It is `complete` if it solves the whole problem, and
+`is_partial` if it is shown not to. Its `rule` is empty unless it breaks one. `corrects_mistake`
+holds if it corrects the user's planned change itself, and `corrects_misspelling` for any edit that
+corrects a wrong value. `problem.asked_priority` is the edit that `kschedx preempt` is about.
 """
 
 from functools import partial
@@ -82,7 +87,7 @@ def _helps_only_some(candidate: Candidate, problem: ProblemFacts) -> bool:
     working = [other for other in problem.others if other.complete and not other.rule]
     if candidate.still_at_risk:
         for other in working:
-            is_kind_as_good = other.remedy_kind <= candidate.remedy_kind
+            is_kind_as_good = other.remedy_kind <= candidate.remedy_kind  # lower is preferred
             if is_kind_as_good and not (other.still_at_risk or any(other.losses())):
                 return True
     return candidate.is_partial and not is_asked_for and any(working)
@@ -132,6 +137,7 @@ def _works_around_mistake(candidate: Candidate, problem: ProblemFacts) -> bool:
         if not is_correction:
             continue
         extra_edits = [edit for edit in candidate.edits if edit not in other.edits]
+        # The correction works without a toleration, so one is needed only for the wrong value.
         if AddToleration.code not in other.codes and AddToleration in map(type, extra_edits):
             return True
         if any(map(_provides_value, extra_edits)):
@@ -158,11 +164,8 @@ def has_needless_edit(candidate: Candidate, problem: ProblemFacts) -> bool:
         if len(other.edits) >= len(candidate.edits):
             continue
         is_subset = set(other.edits) < set(candidate.edits)
-        if (
-            is_subset
-            and other.complete >= candidate.complete
-            and other.losses() <= candidate.losses()
-        ):
+        helps_as_much = is_subset and other.complete >= candidate.complete
+        if helps_as_much and other.losses() <= candidate.losses():
             return True
     return False
 

@@ -5,7 +5,10 @@ that patch, the step loses its command, and an "In git" row says where to make t
 If an operator manages the pod, the step is redirected to the operator's custom resource.
 
 `make_lasting` is the entry point. In all functions, `wording` holds the fix's pod and cluster, and
-`operated` names a custom resource, with what kschedx knows about its kind.
+`operated` names a custom resource, with what kschedx knows about its kind in `owner_kind`.
+`wording.new` says that the pod is yet to be made from a new template, `wording.planned` that the
+custom resource does not have the user's change yet, and `wording.several_sets` that the fix changes
+several of the resource's sets of pods. `owner_kind.parts` is empty if a kind has only one set.
 """
 
 from collections.abc import Iterator, Sequence
@@ -92,7 +95,7 @@ def make_lasting(step: Step, wording: Wording, earlier: Sequence[Edit] = ()) -> 
     target = step.target
     snapshot = wording.cluster.snapshot
     if target is None or target.kind in ("Node", KUBELET):
-        return LastingStep(step)
+        return LastingStep(step)  # there is no manifest from which a tool could restore it
     if edit is not None and (neighbour := edit.for_neighbour(snapshot)):
         # The edit changes another workload, so the owners of that workload's pod decide.
         neighbour_edit, neighbour_pod = neighbour
@@ -298,7 +301,7 @@ def _redirect_to_custom_resource(
     if is_pods_owner and edits:
         rule_source, rule_fields = _find_source_of_node_rules(edits[-1], wording)
         operated = rule_source or operated
-    if operated.owner_kind.fallback_advice:
+    if operated.owner_kind.fallback_advice:  # only a kind without fields for its pods has that
         return _advise_without_field(step, operated, wording.pod)
 
     pod = wording.pod
@@ -308,12 +311,14 @@ def _redirect_to_custom_resource(
     patch = None
     joint_patch = None
     can_patch = _is_patch_enough(operated, wording) and is_pods_owner and edits
+    # A resource that has a controller of its own gets no patch, as that could revert it.
     if can_patch and resource and not resource.metadata.controller:
         from kschedx.advice.commands.resource_patch import resource_patch
 
         part = part_name_of(operated, pod)
         patch = resource_patch(resource, part, pod, edits)
         if len(edits) > 1:
+            # `patch` makes only the last edit, and this one makes all of them.
             joint_patch = resource_patch(resource, part, pod, edits, first=0)
     # If a tool deploys the custom resource, the change belongs in that tool's source.
     command = patch.command if patch and not source else ""

@@ -4,6 +4,10 @@ A fix describes new nodes as an `AddNode` edit: copies of an existing node, with
 such as more memory or another label. `NewPool` turns that into a command such as `gcloud container
 node-pools create`, and `with_machine_set` does the same for OpenShift. `wording` holds the pending
 pod and its cluster.
+
+The zone of the new nodes is empty if any will do. A zone or a label value that starts with
+`NEW_DOMAIN_PREFIX` stands for a new one, which the user has to choose. `edit.count_at_once` is the
+number of nodes that it takes if they all join at once, or 0 if `edit.count` is enough even then.
 """
 
 import re

@@ -4,7 +4,9 @@ If a fix lowers the cpu request of an Elasticsearch pod, the user has to edit th
 resource, because its operator would revert anything else. `ResourceFields` names the field to edit,
 and `resource_patch` builds the patch if that field is certain. A "setting" is a part of a pod spec,
 such as "resources" or "tolerations". A "set" (or "part") is a group of equal pods within one
-resource, such as a node set.
+resource, such as a node set. Of an `owner_kind`, `parts` is empty if the kind has only one set, and
+`pod_spec` is the path of its embedded pod spec, or empty. A field is "stated" if the resource
+sets it.
 """
 
 from __future__ import annotations
@@ -70,7 +72,7 @@ class ResourceFields(Record):
     pod_set: PodSet | None
     """The set that the pod belongs to; None if that is not known."""
     is_read: bool
-    """Whether the resource was read. If not, `pods` has only the name of the set."""
+    """Whether the resource was read. If not, `pod_set` has only the name of the set."""
 
     @classmethod
     def of(cls, operated: OperatorResource, pod: Pod, snapshot: Snapshot) -> ResourceFields:
@@ -167,7 +169,7 @@ class ResourceFields(Record):
                     return name
                 unstated_names[name] = None
         if owner_kind.pod_spec:
-            return ""
+            return ""  # `_general_field_name` then gives the field of the embedded pod spec
         # If the resource was not read, any of the fields may be the one in use.
         return next(iter(unstated_names), "") if self.is_read else " or ".join(unstated_names)
 
@@ -249,7 +251,7 @@ def _outline_of_resource(operated: OperatorResource, pod: Pod) -> CustomResource
         field = part.partition("[")[0]
         name_key = key_of_items(part)
         name = part_name_of(operated, pod, field)
-        if name or not name_key:
+        if name or not name_key:  # without a `name_key`, the set is a field, and not a list item
             spec = with_value(spec, field, [{name_key: name}] if name_key else {field: None})
     return TYPES[kind_key](
         metadata=ObjectMeta(name=operated.name, namespace=pod.namespace), spec=spec
@@ -276,7 +278,7 @@ def resource_patch(
     if not (resource.owner_kind.listed and whole.is_compared):
         return None
     if resource.unreadable_paths() or any(overriding_fields(whole)):
-        return None
+        return None  # a field that kschedx cannot interpret may override the patched one
     try:
         editor = _Editor(resource, part, pod)
         for edit in edits[:first]:

@@ -3,6 +3,9 @@
 A Run row has commands that can be pasted together. A Wait row says what must happen before the next
 commands, such as "until the new nodes are Ready", or what the user must do by hand. A Check row has
 a read-only command that confirms the cause.
+
+A step's `scaled_by` names the autoscaler, and `deployed_by` the tool, through which its change has
+to go; both are usually empty. A `joint_command` makes several steps on one object at once.
 """
 
 from collections.abc import Iterator, Sequence

@@ -36,12 +36,13 @@ def with_scale_command(
     if not isinstance(item, Scalable) or _is_managed(item):
         return step
     target = ObjectIdentity.of(item)
+    # The autoscaler of a workload that has no replicas is taken to be inactive.
     scaler = scaler_of(target, snapshot) if item.replicas else None
     if scaler and count:
         return step  # the autoscaler would overwrite the number
     # A plain HPA leaves a workload with 0 replicas alone. Others, such as KEDA, must be paused.
     scaler_kind, scaler_name = scaler_behind(scaler) if scaler else (HPA, "")
-    if scaler_kind.pause:
+    if scaler_kind.pause:  # the annotation that pauses it; empty for a plain HPA
         scaler_arguments = scaler_kind.kind.lower(), scaler_name, "-n", item.namespace
         pause_command = kubectl("annotate", *scaler_arguments, scaler_kind.pause, "--overwrite")
         return replace(step, command=pause_command)
@@ -100,7 +101,8 @@ def with_looser_budget(
     healthy_after = max(0, status.current_healthy - sum(pod.ready for pod in pods))
     # A budget that needs no healthy pod, and has none, still keeps a pod that is not Ready.
     keeps_unready = not healthy_after and not all(pod.ready for pod in pods)
-    if _is_managed(budget) or status.sync_failed or not status.expected_pods or keeps_unready:
+    lacks_counts = status.sync_failed or not status.expected_pods  # the new limit needs them
+    if _is_managed(budget) or lacks_counts or keeps_unready:
         return step
     field = "minAvailable"
     old = spec.min_available

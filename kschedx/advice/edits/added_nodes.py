@@ -4,6 +4,9 @@ New nodes are modelled as copies of an existing node, with a few differences, su
 or more memory. `AddNode` puts such copies into the cluster for a simulation. It also words the fix
 as people would order it, such as "add 2 nodes to pool general" or "add a Windows node pool". The
 parameter `wording` holds the pending pod, the cluster, and the cluster's pools of nodes.
+
+A pool `is_labelled` if a label or an autoscaler names it, and not kschedx. Its `maximum` is that of
+Cluster Autoscaler, or None if none is known. An empty zone means that any zone will do.
 """
 
 from collections import Counter
@@ -160,6 +163,7 @@ class AddNode(Edit):
 
     def provider_taints(self, like: Node) -> tuple[Taint, ...]:
         """Return the taints that the cloud provider adds to a node with the new node's labels."""
+        # `provider` is a label that identifies one cloud's nodes, or "" if it holds in any cloud.
         return tuple(
             taint
             for taint, provider in PROVIDER_TAINTS
@@ -301,6 +305,7 @@ class AddNode(Edit):
 
     def _describe_higher_limits(self, growth: PoolResize, pool: str, count: int) -> str:
         """Return the words for raising an autoscaled pool's limits, to get `count` more nodes."""
+        # `limit` is the value that the new nodes need; `minimum` and `maximum` are those of now.
         per_zone = " per zone" if growth.zones > 1 and not growth.has_total_limits else ""
         to_limit = f"to {growth.limit}{per_zone}, for {format_count(count, 'more node')}"
         name = f"node group {growth.group}" if growth.is_one_of_several_groups else f"pool {pool}"

@@ -90,7 +90,7 @@ class RaiseNodePoolLimit(NodePoolEdit):
         (resource, new_limit), *other_limits = self.limits
         old_limits = dict(self.before)
         if other_limits or resource not in old_limits:
-            return []
+            return []  # only a single limit whose present value is known can be raised by less
         amounts = round_amounts(
             resource,
             scheduler_amount(resource, old_limits[resource]),
@@ -258,6 +258,7 @@ class AddNodeGroup(NodeGroupEdit):
 
     @property
     def change(self) -> str:
+        # The zone is the only label in which the node of a new group differs from its model.
         needs = [f"in zone {zone}" for _, zone in self.node.labels]
         if sizes := [
             f"{format_exact(name, amount)} {name}" for name, amount in self.node.larger_resources

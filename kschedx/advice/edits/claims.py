@@ -71,6 +71,10 @@ from kschedx.model.snapshot.snapshot import key_of
 
 _DEFAULT_REQUEST: Final[dict[str, Quantity]] = {"storage": "1Gi"}
 """The storage request that is assumed for a claim that does not exist yet."""
+_CLASS_NOT_SET: Final = ""
+"""The `former_class` of a claim that has no storageClassName."""
+_CLASS_SET_TO_EMPTY: Final = '""'
+"""The `former_class` of a claim whose storageClassName is "", which turns the default class off."""
 
 
 class MovePodsWithoutClaims(DeletePods):
@@ -342,8 +346,7 @@ class ProvideClaim(KeyedEdit):
     former_class: str | None
     """The claim's current StorageClass, which is immutable.
 
-    It is empty if the claim does not set a class, two quotation marks if the claim sets an empty
-    name, and None if the claim does not exist.
+    It may be `_CLASS_NOT_SET` or `_CLASS_SET_TO_EMPTY`, and is None if the claim does not exist.
     """
 
     other_claims: tuple[str, ...] = ()
@@ -365,6 +368,7 @@ class ProvideClaim(KeyedEdit):
             self.former_class or "", [self.storage_class]
         ):
             return RemedyKind.CORRECT_VALUE
+        # A claim that exists and sets a class must be recreated, as the class is immutable.
         return RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM if self.former_class else super().remedy
 
     @classmethod
@@ -377,7 +381,8 @@ class ProvideClaim(KeyedEdit):
             return cls(key, storage_class, None, rank=rank)
         others = _claims_of_other_replicas(key, claim, cluster)
         # The API lets an unset class be set, but not one that is set to "".
-        former = "" if claim.uses_default_class else storage_class_name(claim) or '""'
+        stated_class = storage_class_name(claim) or _CLASS_SET_TO_EMPTY
+        former = _CLASS_NOT_SET if claim.uses_default_class else stated_class
         is_missing = storage_class_name(claim) not in ("", *class_names)
         is_wrong = is_missing or bool(disabled_default_class(claim, cluster.snapshot))
         return cls(key, storage_class, former, others, is_former_wrong=is_wrong, rank=rank)
@@ -385,7 +390,7 @@ class ProvideClaim(KeyedEdit):
     def message_in(self, namespace: str) -> str:
         keys = (self.claim, *self.other_claims)
         claims = noun_and_names("claim", [relative_name(key, namespace) for key in keys])
-        if self.former_class == "":
+        if self.former_class == _CLASS_NOT_SET:
             return f"set StorageClass {self.storage_class} on {claims}"
         verb = "create" if self.former_class is None else "recreate"
         return f"{verb} {claims} with StorageClass {self.storage_class}"

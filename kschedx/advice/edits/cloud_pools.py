@@ -102,6 +102,7 @@ class CloudPool(Record):
 
     def count_nodes(self, cluster: ClusterView) -> int | None:
         """Count the cluster's nodes that are in this pool; None if its name is not known."""
+        # A pool is told apart by its kind's node label or, if the kind has none, by its own name.
         if self.kind.label == "" and "name" not in self.names:
             return None
         return sum(self.of(name, cluster) == self for name in cluster.nodes)

@@ -42,7 +42,7 @@ class CorrectNodeLabel(MeantLabel, PodEdit):
 
     @property
     def message(self) -> str:
-        if self.new_value is None:
+        if self.new_value is None:  # only the label's key is corrected
             return f"select nodes by the label {self.new_key} instead of {self.key}"
         return f"select nodes with {self.new_key}={self.new_value}"
 

@@ -51,6 +51,7 @@ class UnreadFieldEdit(PodEdit):
         return workload.with_template_annotation(CHANGED_FIELDS_ANNOTATION, fields)
 
     def workload_step(self, workload: Templated) -> Step:
+        # These edits write their field whatever it was, and so need no original object.
         patch = self.unread_patch(None, "/spec/template/spec")
         return self.patch_step(ObjectIdentity.of(workload), patch)
 

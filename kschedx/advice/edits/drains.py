@@ -59,6 +59,7 @@ class AddDrainOptions(Edit):
 
     @property
     def is_auxiliary(self) -> bool:
+        """Whether the options only complete a fix. Ignoring budgets is a fix of its own."""
         return DISABLE_EVICTION not in self.added
 
     @property
@@ -183,7 +184,8 @@ class AddReplicaForDrain(BeforeDrain):
             wait = kubectl("wait", *self.kubectl_arguments, ready, "--timeout=10m")
         command = join_commands((self.scale_command, wait)) if self.waits else self.scale_command
         target = ObjectIdentity(*self.owner)
-        return Step(self.code, self.message, target, (), command, cordon(self.nodes, cluster))
+        prerequisite = cordon(self.nodes, cluster)
+        return Step(self.code, self.message, target, command=command, prerequisite=prerequisite)
 
 
 def _cordon_note(nodes: Sequence[str]) -> Iterator[Row]:

@@ -254,7 +254,7 @@ class Edit(Record):
     @property
     def size(self) -> float:
         """How much the edit changes, to compare it with others of its kind."""
-        return self.removes_placement_rule
+        return self.removes_placement_rule  # 1 for removing a whole rule, and otherwise 0
 
     @property
     def scales_to(self) -> int | None:
@@ -424,7 +424,7 @@ class KeyedEdit(Edit):
 
     @property
     def message(self) -> str:
-        return self.message_in("")
+        return self.message_in(namespace="")  # no namespace is omitted
 
     def describe(self, wording: Wording) -> str:
         return self.message_in(wording.namespace)
@@ -552,6 +552,7 @@ class PodEdit(Edit):
             and differences.are_affected_by_edit(pod, self.apply_to_pod(pod))
         ):
             return Step(self.code, self.message, ObjectIdentity.of(workload))
+        # A workload that has a controller gets its template from there, so a patch would not last.
         if workload is None or workload.metadata.controller is not None:
             return self._manifest_step(pod, cluster.snapshot)
         step = self.workload_step(workload)
@@ -574,7 +575,7 @@ class PodEdit(Edit):
         if owner is not None:
             target = ObjectIdentity(owner.kind, pod.namespace, owner.name, owner.uid)
         path = POD_SPEC_PATHS.get(target.kind)
-        if path is None:
+        if path is None:  # it is not known where this kind has its pod spec, so there is no patch
             return Step(self.code, self.message, target)
         item = find_recreatable(target, pod, snapshot)  # None if recreating it could lose something
         job = snapshot.get(Job, f"{pod.namespace}/{target.name}")

@@ -96,6 +96,7 @@ class ManualStep(Edit):
         """The rows of the step if no simulation tests it."""
         rows = [*self.notes]
         is_check = not self.changes and (self.confirm or self.command)
+        # Checking and waiting leave nothing to simulate, unless the step promises a result.
         if self.result or not (is_check or self.remedy is RemedyKind.WAIT):
             rows.append(not_simulated_row(self.result))
         if self.why_untested:

@@ -67,7 +67,7 @@ class MovePod(Edit):
     new_node: str
     """The node that the pod's replacement gets when the scheduler is replayed."""
     price: MovePrice
-    """How much the move disrupts the pod's workload."""
+    """How much the move disrupts the pod's workload. A greater value is worse."""
     also_cordons: tuple[str, ...] = ()
     """The other nodes that the fix is freeing. The replacement must not go there either."""
     uncordons: tuple[str, ...] = ()
@@ -461,14 +461,15 @@ class _Hold(Record):
         snapshot = self.cluster.snapshot
         source = managed_by(pod, snapshot)
         file = f"saved-{pod.namespace}.{pod.name}.json"
-        if not find_recreatable(ObjectIdentity.of(pod), pod, snapshot) or (
-            source and source.reverts
-        ):
-            return _Instructions()
+        can_be_recreated = find_recreatable(ObjectIdentity.of(pod), pod, snapshot)
+        if not can_be_recreated or (source and source.reverts):
+            return _Instructions()  # something would be lost, or a tool would bring the pod back
+        if "/" in file:
+            return _Instructions()  # an invalid name would lead into another directory
         save = kubectl("get", "pod", pod.name, "-n", pod.namespace, "-o", "json")
         steps = still_waits_command(pod), f"{save} > {shlex.quote(file)}", delete_command([pod.key])
         note = Row(Label.NOTE, f"afterwards, create it again from {file}")
-        return _Instructions(join_commands(steps), (note,)) if "/" not in file else _Instructions()
+        return _Instructions(join_commands(steps), (note,))
 
 
 def replicas(pod: Pod, cluster: ClusterView) -> Iterator[Pod]:

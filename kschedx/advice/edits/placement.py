@@ -103,6 +103,7 @@ class AddToleration(PodEdit):
         return self.proviso if has_choice and not needs_devices(cluster.view(pod)) else ""
 
     def rows(self, wording: Wording) -> Iterator[Row]:
+        # Pods that already run there are only worth naming if the taint's purpose is unknown.
         count = 0 if self._purpose else self._count_pods_on_tainted_nodes(wording)
         for row in super().rows(wording):
             # Asking the nodes' owner matters less if the taint's purpose is known, or if other

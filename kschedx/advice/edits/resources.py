@@ -204,7 +204,7 @@ class LowerRequest(LowerAmount, PodEdit):
             yield Row(Label.NOTE, "that much still fits, but put in what the container needs")
         lowers_limit = self.lowers_limit(wording)
         would_lower_limit = replace(self, keeps_limit=False).lowers_limit(wording)
-        if lowers_limit != would_lower_limit:
+        if lowers_limit != would_lower_limit:  # only `keeps_limit` holds the equal limit back
             yield Row(Label.NOTE, "for the QoS class Guaranteed, lower the equal limit too")
         if self.precedent:
             yield Row(Label.NOTE, f"that is as much as {self.precedent}", is_detail=True)
@@ -295,7 +295,7 @@ class LowerRequest(LowerAmount, PodEdit):
                 limits = [f"--limits={amounts}"] if self._limit_follows(container) else []
                 options = "-c", self.container, f"--requests={amounts}", *limits
                 return kubectl("set", "resources", *workload, *options)
-        return ""
+        return ""  # an init container is changed with a patch instead
 
 
 def mildest_fitting_cut(

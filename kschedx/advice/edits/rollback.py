@@ -201,6 +201,7 @@ class ScaleBack(ScaleDown):
     """Whether the workload had this many replicas before."""
 
     def describe(self, wording: Wording) -> str:
+        # The text on an autoscaler's limits is empty unless those have to change instead.
         if not self.is_earlier_count or self.describe_as_scaler_change(wording):
             return super().describe(wording)
         replicas = format_count(self.replicas, "replica")

@@ -79,6 +79,7 @@ class SetStrategy(Edit):
         return workload.with_limits(self.max_surge, self.max_unavailable)
 
     def for_workload(self, item: Workload, stored: Workload | None) -> Edit | None:
+        # The edit applies only to kinds whose rollouts limit their surge and unavailable replicas.
         if not isinstance(item, Rollable) or not (item.uses_replica_sets or item.replica_limits):
             return None
         return replace(self, deployment=key_of(item), kind=item.kind)
@@ -245,7 +246,7 @@ class RaiseQuota(KeyedEdit):
 
     def rows(self, wording: Wording) -> Iterator[Row]:
         yield from super().rows(wording)
-        if self.for_rollout == self.after:
+        if self.for_rollout == self.after:  # the next rollout has decided the new limit
             yield NEXT_ROLLOUT_NOTE
         workload = template_owner(wording.pod, wording.cluster.snapshot)
         scaler = workload and scaler_of(ObjectIdentity.of(workload), wording.cluster.snapshot)
@@ -338,7 +339,7 @@ class ReduceReplicas(KeyedEdit, WorkloadEdit):
             return None
         if len({replica.metadata.controller for replica in active}) > 1:
             return None  # during a rollout, the controller scales all revisions
-        if workload.has_ordinals:
+        if workload.has_ordinals:  # the running pods must be those with the lowest ordinals
             ordinals = sorted(ordinal_of(replica) or 0 for replica in running)
             highest = ordinals[-1]
             has_gaps = highest - ordinals[0] >= len(ordinals)

@@ -74,6 +74,7 @@ def _loses_nothing(item: Object, snapshot: Snapshot) -> bool:
     # The garbage collector deletes a claim together with its owner.
     for claim in snapshot.all(PersistentVolumeClaim).values():
         is_deleted = any(owner.uid in deleted_uids for owner in claim.metadata.owner_references)
+        # Only a bound claim has data. An ephemeral one has none, as its pod is still Pending.
         if is_deleted and claim.spec.volume_name and claim.name not in ephemeral_claims:
             return False
     return True

@@ -4,6 +4,10 @@ The `Goal` is that the risk goes away. Remedies (`advice/remedies`) propose edit
 request or more nodes. Each proposal becomes a `Trial`: the user's whole change is simulated again
 with those edits. A trial that works gives a `Candidate`, a possible fix. Start reading at
 `solve_goal`.
+
+`goal.rollout` and `goal.drain` are None unless the risk is that a rollout or a drain gets stuck.
+`worst` is the run with the worst order of events. The `subjects` of a simulated world are the
+workloads that the user's change writes. A remedy `revise`s the fixes once all have been proposed.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -130,7 +134,7 @@ class ChangeIncident(Incident):
 class ChangeSolver(Solver[Trial]):
     """The search that simulates the change with each proposal against one risk.
 
-    It adds the fixes that work to `goal.working`, and collects the proposals that cannot be
+    It adds the fixes that work to `goal.working_fixes`, and collects the proposals that cannot be
     simulated in `manual_steps`.
     """
 
@@ -180,6 +184,7 @@ class ChangeSolver(Solver[Trial]):
         Those are the commands that delete pods, name the simulated pod, or patch its template.
         """
         investigation = self.goal.investigation
+        # Without a diagnosed pod, the name is "", which every command contains: all are dropped.
         pod_name = investigation.evidence.pod.name if investigation else ""
         if step.in_template or step.deleted_pods or pod_name in step.command:
             step = replace(step, command="")
@@ -202,6 +207,7 @@ class ChangeSolver(Solver[Trial]):
         goal = self.goal
         edits = trial.edits
         is_enough = partial(goal.is_as_good, trial)
+        # The amounts stay if the remedy has built the whole scenario, or has minimized them itself.
         if not (trial.scenario or trial.is_exact):
             reader = goal.run.result.reader
             wanted_pods = sum(

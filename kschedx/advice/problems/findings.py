@@ -86,6 +86,7 @@ def _problem_of_harm(facts: HarmByApply, _: OriginSearch) -> AdviceProblem | Non
 def _problem_of_pending_pods(facts: PodsWithoutNode, search: OriginSearch) -> AdviceProblem:
     """Return the problem of new pods that get no node."""
     target = facts.pending.target
+    # `not_created` counts the workload's pods that do not exist yet, and will need a node too.
     if facts.not_created > MAX_PODS_IN_CLUSTER:  # no number of nodes would help
         step = ManualStep(
             "Ask for fewer pods",
@@ -107,7 +108,7 @@ def _problem_of_missing_key(facts: MissingKey, search: OriginSearch) -> AdvicePr
     target = search.applied.targets_by_name.get(facts.workload) if search.applied else None
     if not (search.applied and target and target.rollable):
         if facts.keys is None:
-            return None
+            return None  # the object's keys were not read, so there are none to compare
         return ManualProblem(list(steps_for_missing_keys(facts.keys, facts.workload.namespace)))
     # A template may be marked as a draft, whose keys a CI pipeline may still provide. Its pods
     # would start in a simulation, so the mark is cleared.

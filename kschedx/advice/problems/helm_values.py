@@ -5,6 +5,9 @@ module looks for the chart's value that has the same effect, such as `--set
 resources.requests.cpu=500m`. It renders the chart with the argument, and simulates the command
 again to prove that the issue is gone. A candidate is a possible fix. No argument may print a value
 that could be a secret.
+
+A `CorrectChange` edit mends a mistake in the user's change. Its subclass `TakeBack` gives up a part
+that is no mistake, and `KeepObject` leaves out the deletion of an object.
 """
 
 from __future__ import annotations
@@ -113,7 +116,7 @@ class HelmProblem(AdviceProblem):
         harmful = [fix for fix in proposed if fix.harm]
         promising = (fix for fix in proposed if not fix.harm and review.is_worth_simulating(fix))
         candidates = review.apply_rules(map(self.inner.simulate, promising))
-        if self._search is None:
+        if self._search is None:  # a rollback or an uninstall, which takes no values
             return [*(fix for fix in candidates if KeepObject.code not in fix.codes), *harmful]
 
         # Finding arguments takes several renderings, so only the best candidates get them.
@@ -177,9 +180,8 @@ class _ValueSearch(Record, dict=True):
         is_unexplained = not corrected.mistake_fixes and not any(
             part.path for part in corrected.parts
         )
-        if (is_unexplained and self.issue.code in _UNINTENDED_RISKS) or is_namespace_loss(
-            self.issue
-        ):
+        is_unexplained_mistake = is_unexplained and self.issue.code in _UNINTENDED_RISKS
+        if is_unexplained_mistake or is_namespace_loss(self.issue):
             yield from self._restore_earlier_value(CorrectChange)
 
         ordered = list(remaining)
@@ -364,7 +366,7 @@ class _ValueSearch(Record, dict=True):
 
         That is the last revision before the current one that has not failed.
         """
-        current = self.upgrade.number - 1
+        current = self.upgrade.number - 1  # `number` is that of the revision that it would create
         numbers = [number for number in self.upgrade.good_revisions if number < current]
         if not numbers:
             return fix

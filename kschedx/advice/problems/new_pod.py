@@ -207,7 +207,7 @@ def without_commands_on_pod(fix: Candidate, pod: Pod) -> Candidate:
         if step.code == RecreatePods.code and step.code not in fix.codes:
             continue
         if step.edit and step.edit.cost is Cost.NODE_ADDED:
-            steps.append(step)  # its commands are about nodes
+            steps.append(step)  # it adds nodes, so its commands do not name the pod
             continue
         needs_pod = pod.key in (*step.deleted_pods, step.checked_pod)
         steps.append(replace(step, command="" if needs_pod else step.command, confirm=""))

@@ -126,6 +126,7 @@ def corrected_values(
         return ((facts.key, facts.meant),)
     if isinstance(facts, BudgetNeverAllows):
         is_budget_at_fault = origin.object == ObjectName.of(facts.budget)
+        # With a single pod, allowing an eviction means downtime, so that is no simple correction.
         return _ONE_EVICTION if is_budget_at_fault and facts.pods > 1 else ()
     if isinstance(facts, RefusedChange) and facts.refused.remedy:
         fix = _fix_for_refused_field(facts, origin.object, search)

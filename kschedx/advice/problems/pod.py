@@ -3,6 +3,9 @@
 This answers the second half of `kschedx why POD`: what can be done? `advise` (`advice/pipeline.py`)
 calls `propose` for candidates, which are possible fixes, then judges and orders them, and calls
 `word` for their text. The card is the answer that is shown by default, with up to three fixes.
+
+`evidence.what_if` has results of scheduling the pod without certain others: `outdated` is set if
+the pod is stuck with an earlier template, and `deadlock` if its rollout's old pods are in its way.
 """
 
 from __future__ import annotations
@@ -195,6 +198,7 @@ class PodProblem(EditProblem):
             fallback_check(self.evidence)
         )
         if any(fix.remedy_kind is RemedyKind.WAIT for fix in fixes.items):
+            # A harmful fix without a title has no warning.
             return replace(fixes, avoid=tuple(fix.with_description("") for fix in avoid))
         tempting = data_loss_warnings(self.evidence.pod, self.evidence.cluster, fixes.items)
         return replace(fixes, avoid=tuple(avoid), tempting=tuple(tempting))
@@ -240,6 +244,7 @@ class PodProblem(EditProblem):
             for step in proposals_for(self.investigation).manual_steps
         )
         outcome = self.evidence.waiting_outcome if advises_waiting else None
+        # `harm.most` is the number of evicted pods in the worst order of events.
         return outcome is not None and outcome.reaches_goal and not outcome.harm.most
 
 

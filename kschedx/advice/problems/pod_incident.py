@@ -4,6 +4,9 @@ A remedy (`advice/remedies`) proposes one kind of fix, such as a lower request o
 that it sees of the trouble is an `Incident`. The incidents here test a proposal by making its edits
 in the cluster in which the pod waits, and simulating how far the workload then gets: the outcome.
 Start reading at `PodIncident.solve`.
+
+`outcome(())`, with no edits, is what happens if nobody acts. A fix is `complete` if its outcome
+solves the whole problem, and `is_partial` if the outcome shows that it does not.
 """
 
 from collections.abc import Iterable
@@ -133,7 +136,7 @@ class PodIncident(Incident):
             return None
 
         self.review.replays += 1
-        if trial.is_exact:
+        if trial.is_exact:  # the remedy has already made the amounts as small as they should be
             candidate = self.tested(candidate)
         else:
             candidate = self.outcomes.with_least_amounts(candidate, self.pod)
@@ -142,7 +145,7 @@ class PodIncident(Incident):
     def _gets_further_than_waiting(self, fix: Candidate) -> bool:
         """Return whether a harmless partial fix gets more pods Ready than doing nothing does."""
         if not (fix.is_partial and fix.outcome) or fix.harm or fix.edits[0].scales_to:
-            return False
+            return False  # a fix that scales a workload counts only if it is complete
         without_fix = self.outcome(())
         return without_fix is not None and fix.outcome.ready > without_fix.ready
 

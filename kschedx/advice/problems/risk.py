@@ -4,6 +4,10 @@ The change is a rollout, a drain, a failure of nodes, a script or manifests. A r
 that its simulation has shown, such as "the rollout of web gets stuck". A `Goal` stands for removing
 one risk: it simulates the change again with proposed edits. `advise` (`advice/pipeline.py`) calls
 the methods of `RiskProblem`, beginning with `propose`, which returns candidates (possible fixes).
+
+`goal.rollout` and `goal.drain` are None unless the risk is that a rollout or a drain gets stuck. A
+risk's `origin` is the written object that causes it, if any. The `subjects` of a simulated world
+are the workloads that the change writes, and `thieves` are other pods that take a rollout's room.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -341,6 +345,7 @@ def goals_of(result: ChangeResult, *, wants_all: bool) -> Iterator[Goal]:
     for risk in risks:
         # The outage of a webhook names no workload, but the goal finds the one that serves it.
         has_owner = risk.workload is not None or risk.code is RiskCode.OUTAGE
+        # Other risks with an origin get their fixes from the origin's problem instead.
         is_simulated = risk.origin is None or risk.origin.about == NEXT_ROLLOUT
         # A risk with a `part` comes from the analysis of a drain or rollout, as handled above.
         if has_owner and is_simulated and has_remedies(risk.code) and not risk.part:

@@ -139,6 +139,7 @@ def _workarounds(run: SimulatedScript) -> Iterator[Candidate]:
     except KschedxError:  # a value has a wrong type, which has to be corrected first
         return
 
+    # Only the refusals that some commands can get around count.
     fix_by_object = {
         name: fix
         for name, refused, fix in refusals_with_fixes(plan, plane)

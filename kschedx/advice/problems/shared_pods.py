@@ -55,7 +55,7 @@ class SharedProblem(EditProblem):
 
     @cached_property
     def wording(self) -> Wording:
-        return wording_for(self.pods[0], self.cluster, "")
+        return wording_for(self.pods[0], self.cluster, namespace="")  # names are written in full
 
     def propose(self, review: Review) -> Iterator[Candidate]:
         views = [self.cluster.waiting[pod.key] for pod in self.pods]

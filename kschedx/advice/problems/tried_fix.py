@@ -4,6 +4,10 @@ A `Goal` is to remove one risk of the change, such as a stuck rollout or a block
 `SimulatedTrial` is the change, simulated again with some edits. From that, `TriedFix` works out the
 user's steps, the costs and the text. Much depends on where an edit can be made: with a patch before
 the change, after the change, or only in the manifest that the user is about to apply.
+
+`goal.rollout` is set only for a stuck rollout, and `goal.drain` and `goal.blockers` only for a
+stuck drain. `world.subjects` are the workloads that the user's change writes. A fix has `parts` if
+other workloads with the same cause get the same edits.
 """
 
 from __future__ import annotations
@@ -245,9 +249,8 @@ class TriedFix(Record, dict=True):
         goal = self.tried.goal
         if goal.rollout and goal.rollout.changes_workload and goal.without_edits.refusals:
             return isinstance(self._edits[0], PodEdit)
-        if self.tried.trial.source_candidate is not None or isinstance(
-            self._edits[0], LowerRequest
-        ):
+        is_remedys_own_candidate = self.tried.trial.source_candidate is not None
+        if is_remedys_own_candidate or isinstance(self._edits[0], LowerRequest):
             return True
         # If the stored template has nothing to edit, the edits are of what the change adds.
         stored = goal.workload_before(self.tried.owner)
@@ -443,7 +446,7 @@ def _is_only_in_change(
         return False
     stored = cluster.snapshot.get(type(item), key_of(item))
     if stored is None:
-        return type(item) in BY_TYPE
+        return type(item) in BY_TYPE  # it is new, unless kschedx does not read objects of its kind
     if edits[0].changes_strategy:
         return strategy_of(stored) != strategy_of(item)
     return corrects and stored.templates != item.templates

@@ -84,7 +84,7 @@ class WorkloadProblem(AdviceProblem):
 
     def repeat(self, candidate: Candidate) -> Repetition | None:
         if candidate.context is None:
-            return None
+            return None  # without a `context`, there is no pod with which to simulate the fix
         outcomes = OutcomeSimulator(self._plane, self.investigation.evidence.cluster)
         return outcomes.repeat(candidate.edits, candidate.context.pod)
 

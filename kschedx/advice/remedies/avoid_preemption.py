@@ -88,6 +88,7 @@ def propose_against_preemption(goal: Goal) -> Iterator[Proposal]:
                 yield (strategy,)
         cuts = _smaller_requests(workload, world.initial.store.workloads.get(Owner.of(workload)))
         yield Trial(tuple(cuts), owner=preemptor)
+        # An empty `priority_class` means that the class has to be created.
         never_preempt = NeverPreempt(min(priority, MAX_USER_PRIORITY), priority_class="")
         yield Trial((never_preempt,), owner=preemptor)
 

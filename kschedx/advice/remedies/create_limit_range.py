@@ -296,7 +296,7 @@ def limit_range_for_namespace(
     """
     stored = snapshot.get(ResourceQuota, quota)
     if stored is None or stored.spec.scopes or stored.spec.scope_selector:
-        return None
+        return None  # a quota with scopes counts only some of the namespace's pods
     if snapshot.in_namespace(LimitRange, item.namespace):
         return None
     hard = {
@@ -307,7 +307,7 @@ def limit_range_for_namespace(
         example_workload_of(pod, snapshot) for pod in pods if _any_container_lacks(pod, hard)
     }
     if not lacking_workloads - {None, Owner.of(item)}:
-        return None
+        return None  # no other workload lacks them; None stands for pods without a workload
 
     specs = item.template.spec, *(pod.spec for pod in pods)
     containers = [container for spec in specs for container in containers_of(spec)]

@@ -48,7 +48,7 @@ def _for_full_cluster(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]
     most of many replicas wait.
     """
     if attempt.prefilter is not None:
-        return
+        return  # the scheduler has rejected the pod before it looked at any node
     edit = ReduceReplicas.of(attempt.pod.pod, cluster)
     if edit is None:
         return
@@ -141,6 +141,7 @@ def _is_above_target(edit: ReduceReplicas | ScaleDown, snapshot: Snapshot) -> bo
     from kschedx.model.cluster.scaler_measures import deciding_measure
 
     measure = deciding_measure(scaler, workload, snapshot)
+    # `load` is the metric as a multiple of its target, or None if that is unknown.
     return measure is not None and (measure.load or 0) > 1
 
 

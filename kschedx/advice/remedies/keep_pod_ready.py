@@ -159,6 +159,7 @@ def _propose_for_outage(goal: Goal) -> Iterator[Edits]:
     # A workload with several replicas gets one more only if no fix has worked so far.
     if is_deployment and (workload.replicas == 1 or not goal.working_fixes):
         add = AddReplica(workload.kind, key, workload.replicas, workload.replicas + 1, nodes=nodes)
+        # If no node can be cordoned first, only a spread rule keeps the replicas apart.
         yield (add,) if nodes else (*spread_edits, add, *budget_edits)
 
 

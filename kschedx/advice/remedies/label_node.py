@@ -87,7 +87,7 @@ def missing_label_edits(key: str, cluster: ClusterView) -> Iterator[LabelNodes]:
     there is nothing to copy.
     """
     nodes = [node for node in cluster.nodes.values() if key not in node.labels]
-    source = ""
+    source = ""  # the label whose values are copied; empty for the nodes' names
     values = tuple[tuple[str, str], ...]()
     if key == HOSTNAME:
         values = tuple((node.name, node.name) for node in nodes)
@@ -114,6 +114,7 @@ def _label_for_all_waiting_pods(incident: Incident) -> Iterator[Proposal]:
         edit = fix.edits[0]
         if not isinstance(edit, LabelNode) or len(fix.edits) != 1:
             continue
+        # A fix with a `source_step` carries out a step of the diagnosis, and is left as it is.
         if not fix.complete or fix.source_step or fix.harm:
             continue
         edits = labels_for_all_waiting_pods(

@@ -8,6 +8,9 @@ keep what the workload ran with.
 
 `put_back.py` proposes the request from before a change, and `lower_idle_request` proposes a cut
 that the measured use justifies.
+
+A quota's refusal has a `need`, the amount that one pod takes, only if the quota is full. Otherwise
+the pod lacks a required field. In the tests, `others` are the competing fixes for the same problem.
 """
 
 from collections.abc import Iterator, Sequence
@@ -273,7 +276,7 @@ def lower_request_without_surge(
     if not cut or not 0 < ready < workload.desired_pods:
         return ()
     if outdated_pod_keys(workload, pods, admission.snapshot):
-        return ()
+        return ()  # a rollout is under way already
     # The pods that are missing now count as unavailable too.
     max_unavailable = workload.desired_pods - ready + 1
     return cut, SetStrategy(key_of(workload), max_surge=0, max_unavailable=max_unavailable)
@@ -343,6 +346,7 @@ def cuts_request_in_use(candidate: Candidate, problem: ProblemFacts) -> bool:
         # own workload had needs no more evidence.
         if isinstance(cut, CapRequest) or (cut is edit and _keeps_earlier_request(cut, problem)):
             continue
+        # `least_request` is the lowest request that the measured use justifies.
         if use.is_autoscaled or cut.after < use.least_request:
             return True
     return False

@@ -99,6 +99,7 @@ def _move_object_to_earlier_wave(facts: NeedsLaterWave, _: ObjectName) -> tuple[
 
 def _share_claim(facts: ClaimUsedTwice, _: ObjectName) -> tuple[Candidate, ...]:
     """Return the fix for a ReadWriteOnce claim that two pods would use at the same time."""
+    # `by` says where the second pod comes from: a rollout, more replicas, or another workload.
     if facts.by == "surge":
         return manual_fixes(
             "Set maxUnavailable to 1, or use the strategy Recreate",
@@ -207,7 +208,7 @@ def _retain_claims(facts: ClaimsNotRetained, name: ObjectName) -> tuple[Candidat
     owner_reference = f"the owner reference of the {claims}"
     remove_owners = {"metadata": {"ownerReferences": None}}
     commands = [patch_command(*claim.parts, remove_owners) for claim in facts.without_pod]
-    if facts.policy:
+    if facts.policy:  # "whenDeleted" or "whenScaled"; empty if no policy has to change
         retain = {"spec": {"persistentVolumeClaimRetentionPolicy": {facts.policy: "Retain"}}}
         commands.insert(0, patch_command(*name.parts, retain))
     step = ManualStep(
@@ -264,7 +265,7 @@ def step_against_replicas_reset(reset: ReplicasReset) -> ManualStep:
     workload = reset.item
     if reset.stated is None:
         # The manifest has lost the field. An apply then removes it, and the default is 1 replica.
-        if reset.has_annotation:
+        if reset.has_annotation:  # kubectl has recorded the last applied manifest
             target = f"{workload.kind_name.lower()}/{workload.name}"
             return ManualStep(
                 "Before you apply, remove spec.replicas in the editor that this opens",

@@ -112,6 +112,7 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
         if template in templates_of_diagnosis:
             return  # the diagnosis proposes the same template, with a more specific description
         # If the edits undo the whole change, the user can as well roll it back, or not make it.
+        # `is_foreseen` means that the change is only planned.
         can_drop_change = incident.is_foreseen or isinstance(workload, Rollable)
         if not (can_drop_change and template == _normalize(earlier)):
             yield Trial(edits, is_exact=True)

@@ -4,6 +4,9 @@ A priority takes room from other workloads. So it is shown by default only if th
 preempt`, if a DaemonSet's pod lacks room, if another pod took this pod's place, or if a volume ties
 the pod to its nodes and its own change is not to blame. The first three functions propose
 priorities. The others are the tests by which `advice/rules.py` holds such a fix back.
+
+An incident `is_foreseen` if a planned change would cause it. `asked_priority` is set only for
+`kschedx preempt`. An edit's `priority_class` is empty if the class has to be created.
 """
 
 from collections.abc import Iterator
@@ -110,7 +113,8 @@ def _use_diagnosed_priority(incident: Incident) -> Iterator[Proposal]:
     if not incident.review.is_worth_simulating(fix, with_details=False):
         return
 
-    # In a large cluster, this simulation would take longer than all the rest.
+    # In a large cluster, this simulation would take longer than all the rest. There, it is run only
+    # if another pod has taken this pod's place.
     if (
         len(incident.cluster.nodes) <= MAX_NODES_FOR_SAMPLING
         or investigation.displacement is not None

@@ -3,6 +3,9 @@
 For example, a StatefulSet waits for a pod that is not Ready, even if a later revision would mend
 it. Once the pod is deleted, it comes back with the current template. `_propose` is for a pod that
 is Pending now. `_propose_for_stuck_rollout` is for a change that the user is about to make.
+
+A `live` pod is one in the simulation. `created` is the simulated time of its creation, which is
+above 0 only for a pod that the simulation has made.
 """
 
 from __future__ import annotations
@@ -66,7 +69,7 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
     evidence = incident.evidence
     if evidence is None or incident.is_foreseen:
         return
-    outdated = evidence.what_if.outdated
+    outdated = evidence.what_if.outdated  # set if the pod is stuck with an earlier template
     if outdated is not None:
         edits: Edits = (RecreatePods(outdated.pods),)
         if outdated.partition:

@@ -5,7 +5,8 @@ that they may fit no node. So the search applies an edit, replays admission, and
 each further refusal. Once the pods are accepted, it simulates the workload. If a pod then gets no
 node, the edits for that are added as a "second step", so that one fix solves the whole problem.
 
-A `Goal` stands for the risk that a fix must remove, and simulates sets of edits.
+A `Goal` stands for the risk that a fix must remove, and simulates sets of edits. A quota's
+refusal has a `need` only if the quota is full. `_outcome(())` is the result without any edit.
 """
 
 from collections.abc import Container, Iterable, Iterator, Sequence
@@ -269,8 +270,8 @@ class RefusalSolver(Solver[_Trial]):
         if not edits:
             # No amounts reach the goal, so the fix only gets the pods accepted.
             if self._is_rollout and trial.edits[0].changes_strategy:
-                return None
-            if self._outcome(()):
+                return None  # a new strategy is no use if the rollout still gets stuck
+            if self._outcome(()):  # a simulation is possible
                 edits = minimize_amounts(trial.edits, self._is_admitted)
         edits = tuple(map(self._with_spare_quota, edits))
 
@@ -531,8 +532,7 @@ class RefusalSolver(Solver[_Trial]):
     def _combine_steps(self, first: Edits, second: Edits) -> Edits:
         """Return both steps with the mildest amounts that work; empty if they make no good fix."""
         combined = fit_amounts((*first, *second), self._reaches_goal, self._wanted_pods)
-        # `fit_amounts` drops needless edits. If it drops the first, the rest is another fix by
-        # itself.
+        # `fit_amounts` drops needless edits. Without the first, the rest is a fix of its own.
         keeps_first_step = combined and combined[0].code == first[0].code
         return combined if keeps_first_step and not self._tested(combined).harm else ()
 

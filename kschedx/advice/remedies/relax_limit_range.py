@@ -110,7 +110,7 @@ def _edits_for_refusal(
     refusal: CreationRefusal, workload: Workload, admission: Admission
 ) -> Iterator[Edit]:
     if not (isinstance(refusal, ResourceRefusal) and refusal.name):
-        return
+        return  # `name` is that of the LimitRange, and is empty if none is involved
     if refusal.code == "resources-invalid" and refusal.injected_container:
         # The LimitRange's default limit clashes with an injected container's request. No edit of
         # the template reaches that container, so the default has to rise.

@@ -74,7 +74,7 @@ def advice_for_failure(risk: Risk, world: World) -> Iterator[Candidate]:
         yield from _advice_for_volume_on_cordoned_node(loss.owner, world)
 
     action = ""
-    if world.stopped_because:
+    if world.stopped_because:  # the failure has stopped the control plane
         has_etcd_nodes = any(runs_etcd(view.node) for view in world.cluster.nodes.values())
         members = (
             "nodes of etcd and of the control plane" if has_etcd_nodes else "control-plane nodes"

@@ -129,7 +129,7 @@ def _possible_scale_downs(world: World, waiting: Workload | None) -> Iterator[Sc
             continue
         active = [live for live in store.pods_of(owner) if live.active]
         if not active or len(active) != workload.replicas:
-            continue
+            continue  # its controller is still adding or removing pods
         most_deleted = min(_MAX_PODS_SCALED_DOWN, len(active))
         order = controller_of(world, owner).pods_to_delete(active, most_deleted)
         for count in range(1, len(order) + 1):
@@ -158,6 +158,7 @@ def stops_other_workload(candidate: Candidate, problem: ProblemFacts) -> bool:
     undone_changes = changes_taken_back(candidate, problem)
     if any(pod.priority > MAX_USER_PRIORITY for change in undone_changes for pod in change.pods):
         return True
+    # A change has `replicas`, the earlier number, only if the workload is new or has grown.
     grown_workloads = sum(change.replicas is not None for change in undone_changes)
     return 0 in new_replicas or len(new_replicas) > grown_workloads
 

@@ -4,6 +4,9 @@ For example, another Deployment grew from 2 to 10 replicas and took the room, so
 back. A `Suspect` is one recent change, with the objects as they were before it. The culprit is the
 set of suspects that are to blame. A change that cannot be undone is limited instead: a new Job is
 suspended, and a new workload is scaled down.
+
+A suspect `is_own` if it changed the waiting pod's own workload. It has the earlier `revision` if a
+pod template changed, and the earlier number of `replicas` if a workload grew.
 """
 
 from bisect import bisect_left

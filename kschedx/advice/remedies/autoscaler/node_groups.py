@@ -99,7 +99,7 @@ class NodeGroupSearch(Record):
         """
         baseline = self.outcomes.of((), self.pod)
         if baseline and not (baseline.stop and baseline.stop.code is StopCode.NO_NODE):
-            return ()
+            return ()  # without any edit, it is not the lack of a node that stops the workload
         # This is an upper bound, since no pod needs more than one new node.
         plenty = len(self.outcomes.cluster.waiting) + (baseline.wanted if baseline else 0)
         largest: GroupEdits = tuple(
@@ -115,7 +115,7 @@ class NodeGroupSearch(Record):
         else:
             largest = self._with_new_groups(largest, plenty)
             target = max(self._progress_with(largest), _progress(baseline))
-        if target == _progress(baseline):
+        if target == _progress(baseline):  # even the largest edits do no better than waiting
             return estimate if self._progress_with(estimate) > target else ()
         return self._minimize(estimate, largest, target)
 
@@ -163,7 +163,7 @@ class NodeGroupSearch(Record):
         own_keys.add(self.pod.key)
         assert self.outcomes.control_plane.autoscaling is not None
         plan = self.outcomes.control_plane.autoscaling.model_for(cluster).plans(pods)[0]
-        # A simulated node has the name of its group in the label OWN_LABEL.
+        # A simulated node has the name of its group in the label NODE_GROUP_LABEL.
         added_by_group = Counter(added.node.labels.get(NODE_GROUP_LABEL) for added in plan)
         used_groups = {
             added.node.labels.get(NODE_GROUP_LABEL)
@@ -211,7 +211,7 @@ class NodeGroupSearch(Record):
         cluster = self.outcomes.cluster
         pod = cluster.waiting.get(pod_key) or cluster.view(self.pod)
         target_pools = TargetPools(pod.pod, cluster)
-        # Each `node` is an edit that adds a changed copy of the existing node `node.like`.
+        # Each `node` is an edit that adds a changed copy of the existing node `node.copied_node`.
         for node in islice(node_copy_edits(pod, target_pools), _MAX_NEW_GROUPS * 2):
             pool = target_pools.all_pools.by_node[node.copied_node]
             other_labels = dict(node.labels)
@@ -224,7 +224,7 @@ class NodeGroupSearch(Record):
                 continue
             zone = zone or cluster.nodes[node.copied_node].labels.get(ZONE)
             new_node = node.for_zone(zone) if zone and len(pool.zones) > 1 else node
-            yield AddNodeGroup(pool.name, 0, max_size, new_node)
+            yield AddNodeGroup(pool.name, before=0, after=max_size, node=new_node)
 
 
 def _progress(outcome: Outcome) -> tuple[int, ...]:

@@ -4,6 +4,9 @@ A fix raises the limit of a node pool, widens the pool's requirements, or lets t
 pool's taints. The `Incident` is the workload in trouble, with the fixes that other remedies have
 found so far. `evidence.scale_up` is what the autoscaler would do, according to a replay or to its
 own events.
+
+An incident `is_foreseen` if it has not happened yet, and `is_tested_with_change` if edits are
+tested by simulating the user's whole change with them.
 """
 
 from collections.abc import Iterator
@@ -63,6 +66,7 @@ def _raise_reported_maximum(incident: Incident, investigation: Investigation) ->
     for fix in incident.fixes:
         edit = fix.edits[0]
         is_enough = fix.complete and len(fix.edits) == 1
+        # Without differences, the new nodes are plain copies of an existing one.
         if is_enough and isinstance(edit, AddNode) and not edit.difference_count:
             yield Candidate.of_manual_step(higher_maximum_step(edit, evidence))
             return
@@ -117,7 +121,7 @@ def adapt_to_autoscaler(fix: Candidate, scale_up: ScaleUpReport | None) -> Candi
     if scale_up is None or AddNode.code not in fix.codes:
         return fix
     # If a higher maximum helps, that is a separate fix, unless only an event tells of the limit.
-    adds_no_node = scale_up.adds is False and not scale_up.event
+    adds_no_node = scale_up.adds is False and not scale_up.event  # `adds` is None if not known
     if adds_no_node and scale_up.obstacle in (None, Obstacle.LIMIT):
         edits = (
             replace(edit, needs_higher_minimum=True) if isinstance(edit, AddNode) else edit

@@ -4,6 +4,10 @@ For example, a change sets a new image and a new nodeSelector, and its rollout g
 search assesses the change again without the selector, sees that the risk is gone, and blames that
 field. A `ChangePart` is a changed field, or a whole write or deletion. An `Issue` is a risk or a
 doubt that the assessment has found.
+
+A part without a `path` is a whole write or deletion. Its `treatment` says what the assessment makes
+of the field: the effect of a SIMULATED one is simulated, and an INERT one does not affect pods. The
+`mistakes` of a write are its fields that the API server refuses or drops.
 """
 
 from bisect import bisect_left
@@ -253,7 +257,7 @@ def is_issue_gone(issue: Issue, before: Assessment, after: Assessment) -> bool:
 
 def _is_same_problem(issue: Issue, other: Issue) -> bool:
     """Return whether `other` is the same issue, or one that would only take its place."""
-    if isinstance(issue, Risk) and issue.refused:
+    if isinstance(issue, Risk) and issue.refused:  # any of its refusals that remains counts
         return isinstance(other, Risk) and not set(issue.refused).isdisjoint(other.refused)
     if other.key == issue.key:
         return True
@@ -263,6 +267,7 @@ def _is_same_problem(issue: Issue, other: Issue) -> bool:
     has_same_subject = shares_object or not (issue.objects or other.objects)
     if issue.code in (RiskCode.DATA_LOSS, RiskCode.EMPTY_CLAIM) or isinstance(other, Doubt):
         return has_same_subject and other.code is issue.code
+    # Any other issue is merely replaced if the same objects now have another lasting risk.
     return (
         has_same_subject and other.code in LASTING_RISKS and other.code is not RiskCode.EMPTY_CLAIM
     )

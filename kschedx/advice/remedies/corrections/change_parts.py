@@ -4,6 +4,9 @@ A part is one changed field, or a whole write or deletion. For example, an apply
 Deployment's image and its nodeSelector has two parts. The search for what causes a risk assesses
 the change again without some of its parts. A `Write` is one request to the API server, with the
 object before and after it.
+
+A write's `mistakes` are its fields that the API server refuses or drops. Such a field has `meant`
+if it is known where it belongs. `write.named.manifest` is the user's manifest, if there is one.
 """
 
 import json

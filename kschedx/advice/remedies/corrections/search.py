@@ -5,6 +5,10 @@ The search first tries what the author probably meant, such as `db-secret` for t
 values. A part is a changed field, or a whole write or deletion. It is a "mistake" if nobody can
 want it as it is, for example because it names nothing. Each fix is tested by assessing the whole
 change again.
+
+A part without a `path` is a whole write or deletion. `write.mistakes` is something else than a
+mistake in the above sense: the fields that the API server refuses or drops. A part's `treatment` is
+SIMULATED if the assessment simulates its effect.
 """
 
 from collections.abc import Iterator, Sequence
@@ -135,7 +139,7 @@ class _Search(Record):
             return
         is_mistake = all(map(self._is_mistake, parts))
         if not (is_mistake or result.parts) and blame.is_stuck_with_restart(parts):
-            return
+            return  # any rollout would get stuck, so these parts are not to blame
 
         parts.sort(key=lambda part: not part.path)  # fields come before whole requests
         blamed_parts = result.parts or tuple(parts)

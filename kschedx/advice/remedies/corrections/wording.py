@@ -67,7 +67,7 @@ class ReplacedPart(Record):
         """An instruction that the object's name completes, such as "set replicas back to 2 in"."""
         part = self.part
         correction = self.corrections[0]
-        if not part.path:
+        if not part.path:  # a whole write or deletion
             return f"leave out the {'deletion' if part.is_deletion else 'write'} of"
         if correction.path != part.path:
             return self._clause_for_other_key()
@@ -76,7 +76,7 @@ class ReplacedPart(Record):
         if correction.value == part.requoted_value:
             in_or_without = "in" if isinstance(correction.value, str) else "without"
             return f"write {part.field} {in_or_without} quotes in"
-        if not self.value:
+        if not self.value:  # too long or too secret to print
             return f"keep the earlier {part.field} of"
         back = " back" if correction.value == part.old else ""
         return f"set {part.field}{back} to {self.value} in"
@@ -228,7 +228,7 @@ def with_result_rows(fix: Fix, issue: Issue, before: ChangeResult, after: Change
     elif issue.code is RiskCode.REFUSED and any(
         risk.code is issue.code and risk.objects == issue.objects for risk in after.assessment.risks
     ):
-        result = "that refusal is gone"
+        result = "that refusal is gone"  # the same objects are still refused for another reason
     elif issue.topic is RiskTopic.DROPPED_FIELD:
         result = "the field is no longer dropped"
     elif issue.code in _RESULT_BY_RISK:

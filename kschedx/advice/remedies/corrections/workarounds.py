@@ -92,6 +92,7 @@ def workarounds(plan: ApplyPlan, control_plane: ControlPlane) -> Mapping[ObjectN
     if not remaining:
         return {}
 
+    # Each workload whose workaround fails moves on to its next one, until no more is left to try.
     while True:
         chosen = {name: choices[0] for name, choices in remaining.items()}
         applied = (
@@ -185,7 +186,7 @@ def _strategy_patches(target: Target, plan: ApplyPlan) -> Iterator[_Workaround]:
     name = target.shown_name
     for invalid in target.refused:
         if not invalid.has_workaround or value_at(written, invalid.field):
-            continue
+            continue  # if the manifest states the field itself, the apply would bring it back
         strategy = invalid.field.removesuffix(".rollingUpdate")
         value = {"type": value_at(written, f"{strategy}.type")}
         patch = [{"op": "replace", "path": f"/{strategy.replace('.', '/')}", "value": value}]

@@ -114,9 +114,9 @@ def _confirming_command(
 def _may_recover_soon(evidence: Evidence) -> bool:
     """Return whether all nodes are Ready, and the pod has waited less than a node may take."""
     is_recent = (evidence.waited_seconds or 0) <= GIVE_UP_SECONDS
-    return is_recent and {view.node.readiness for view in evidence.cluster.nodes.values()} == {
-        "True"
-    }
+    nodes = evidence.cluster.nodes.values()
+    # `readiness` is the status of a node's Ready condition.
+    return is_recent and {view.node.readiness for view in nodes} == {"True"}
 
 
 def _known_fault(scale_up: ScaleUpReport) -> Why | None:
@@ -131,7 +131,7 @@ def _describe_action(
 ) -> str:
     """Return the instruction that removes the obstacle, with the name of the group if known."""
     template = OBSTACLE_STEPS[Obstacle(diagnosis.obstacle)]
-    # `scale_up.groups` is the autoscaler's word for a group: "NodePool" or "node group".
+    # `scale_up.group_noun` is the autoscaler's word for a group: "NodePool" or "node group".
     group = f"a {scale_up.group_noun} that suits the pod"
     if scale_up.event is None and scale_up.nearest is not None:
         group = f"{scale_up.group_noun} {scale_up.nearest.name}"

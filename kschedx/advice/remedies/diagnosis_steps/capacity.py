@@ -3,7 +3,8 @@
 For example, other workloads hold all the GPUs, or a terminating pod does not release its room. Each
 public function belongs to one diagnosis, and `table.py` maps the diagnosis's code to it. The
 `Evidence` is all that is known about the pod, and its `Shortage` says which resource the nodes
-lack. `shortage.closest` is the node that comes closest to fitting the pod.
+lack. `shortage.closest_node` is the node that comes closest to fitting the pod. A pod
+`is_worth_waiting` for if a preemption or a new node will give it a place anyway.
 """
 
 from __future__ import annotations

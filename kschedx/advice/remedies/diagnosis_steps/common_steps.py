@@ -202,7 +202,8 @@ def fallback_check(evidence: Evidence) -> Check:
     pod = evidence.pod
     if pod.spec.node_name:
         return checks.kubelet_log(pod.spec.node_name, f"lines with {pod.name}")
-    return checks.warnings("", "those of nodes, volumes and autoscalers")
+    all_namespaces = ""
+    return checks.warnings(all_namespaces, "those of nodes, volumes and autoscalers")
 
 
 def last_resort_steps(evidence: Evidence) -> Iterator[ManualStep]:
@@ -213,7 +214,7 @@ def last_resort_steps(evidence: Evidence) -> Iterator[ManualStep]:
         return
     shortage = evidence.shortage
     rejections = evidence.funnel.remaining_groups
-    if shortage is not None and not shortage.too_small:
+    if shortage is not None and not shortage.too_small:  # an empty node would be large enough
         room = "a pod slot" if shortage.resource == PODS else evidence.unit(shortage.resource).noun
         yield ManualStep(
             f"Free {room} on {shortage.closest_node}",
@@ -232,7 +233,7 @@ def last_resort_steps(evidence: Evidence) -> Iterator[ManualStep]:
             *scheduler_pods, look_for="its pod. If there is none, the provider has the log"
         )
         yield no_fix_step("Ask an administrator to read the scheduler's log", check)
-    elif pod.metadata.uid:
+    elif pod.metadata.uid:  # only a pod that exists in the cluster has events
         yield events_step(evidence, "Read the pod's events, where its scheduler may say more")
 
 

@@ -110,7 +110,7 @@ def devices_out_of_reach_steps(
     diagnosis: DevicesOutOfReach, evidence: Evidence
 ) -> Iterator[ManualStep]:
     """Yield the advice for an allocated claim whose devices are on nodes that the pod can't use."""
-    if diagnosis.pods:
+    if diagnosis.pods:  # other pods use the claim, and so keep it on those devices
         action = "Give the pod a claim of its own, if it need not share these devices"
         result = "the pod can get devices on another node"
         diff = _own_claim_diff(diagnosis.claim, evidence)

@@ -4,6 +4,10 @@ A "foreign rule" is such a difference that keeps the pod off a node, for example
 a mutating webhook has added. Editing the template would not help. So these steps address the source
 of the rule: a webhook, an operator, an annotation of the namespace, or an older version of the
 template.
+
+In `template_differences`, `not_in_resource` has the rules that an operator's pod has, but its
+custom resource lacks. `..._may_be_newer` says that the object may have changed since the pod was
+made.
 """
 
 from __future__ import annotations

@@ -5,6 +5,9 @@ For example, the pod's image cannot be pulled, or one of its volumes cannot be m
 pod), and yields manual steps: advice that kschedx cannot test in a simulation. A step's "check" is
 a read-only command that confirms the cause. Words in capitals in commands and diffs are
 placeholders for the user to fill in.
+
+The pod's "symptom" is the error that the kubelet reports, and its `meaning` is the known kind of
+that error. A step that `is_guess` does not count as repairing the cause, and so is listed later.
 """
 
 from collections.abc import Iterator
@@ -182,9 +185,8 @@ def sandbox_not_created_steps(
     diagnosis: SandboxNotCreated, evidence: Evidence
 ) -> Iterator[ManualStep]:
     event = symptom_of(evidence)
-    if may_be_pod_of_failed_plugin(
-        evidence
-    ):  # the pod has the name of the CNI plugin that fails for it
+    if may_be_pod_of_failed_plugin(evidence):
+        # The pod has the name of the CNI plugin that fails for it.
         yield step_for_error(
             evidence,
             f"Remove {failed_plugin(event)} from /etc/cni/net.d on {diagnosis.node} and restart "
@@ -377,6 +379,7 @@ class OwnNodeDownProposer(Proposer):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         node = self.diagnosis.node
+        # `ready` is the status of the node's Ready condition, or "Gone" if the node is deleted.
         if self.diagnosis.ready == "Gone":
             if not self.diagnosis.pinned:
                 # kube-controller-manager deletes the pods of a node that no longer exists.

@@ -73,7 +73,7 @@ def step_from_advice_table(
     step = step_for_error(
         evidence, action, check, *notes, result=result, changes=False, remedy=remedy
     )
-    if advice.change:
+    if advice.change:  # a correction of the pod's spec
         return replace(step, diff=spec_correction_diff(advice.change, evidence), in_template=True)
     if advice.shows is CheckKind.NODE_PODS:
         # Keep the list of the node's pods as the check, even if `step_for_error` has replaced it.
@@ -86,7 +86,7 @@ def check_for_advice(advice: Advice, evidence: Evidence) -> Check:
     pod = evidence.pod
     node = evidence.pod.spec.node_name
     look_for = advice.look_for
-    if advice.on_node:
+    if advice.on_node:  # a command to run on the node's machine
         return checks.on_node(node, advice.on_node, look_for)
     if not look_for:
         return Check("", "")

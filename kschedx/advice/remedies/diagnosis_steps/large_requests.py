@@ -52,6 +52,7 @@ from kschedx.model.ecosystem.injectors import amount_annotation
 
 def _lower_request(meant: MeantRequest, evidence: Evidence) -> LowerRequest:
     """Return the edit that lowers a request to the amount that was probably meant."""
+    # `who_requests_it` names a precedent for the amount. Without one, only the unit was wrong.
     return LowerRequest(
         meant.resource,
         meant.before,
@@ -94,6 +95,7 @@ class PodTooLargeProposer(Proposer):
             if is_too_large and (usable := shortage.most_usable(resource)):
                 highest_requests[resource] = usable
         amounts = [evidence.unit(name).amount(most) for name, most in highest_requests.items()]
+        # An outdated pod fits once it is recreated from the current template.
         is_needless = evidence.what_if.outdated or evidence.gets_new_node
         lowering_edit = LowerRequest | LowerPodRequest | CapRequest | InitStepsFirst
         if is_needless or not amounts or any(isinstance(edit, lowering_edit) for edit in offered):

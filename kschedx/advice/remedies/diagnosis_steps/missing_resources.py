@@ -97,7 +97,7 @@ class ResourceMissingProposer(Proposer):
         known = plugin.known
         make_step = partial(ManualStep, result=f"a node offers {resource}")
         notes = (Row(Label.NOTE, known.check),) if known.check else ()
-        if not known.per_node:
+        if not known.per_node:  # a central controller publishes it, and not an agent on each node
             yield make_step(known.check).with_check(
                 checks.warnings("", f"those that name {resource}")
             )
@@ -127,5 +127,6 @@ class ResourceMissingProposer(Proposer):
 
     def allows(self, edits: Edits) -> bool:
         """Veto a new node if it would have the same fault as the existing ones."""
+        # `hardware` has the nodes that have the device, and yet do not offer it.
         nodes_are_faulty = self.diagnosis.hardware or self.diagnosis.resource in KUBELET_RESOURCES
         return not (nodes_are_faulty and any(isinstance(edit, AddNode) for edit in edits))

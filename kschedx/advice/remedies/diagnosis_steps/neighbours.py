@@ -102,6 +102,7 @@ class NoPartnerProposer(Proposer):
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
         if typo := find_affinity_typo(evidence):
             yield (CorrectValue.of(typo),)
+        # `LookInNamespace` changes only the affinity's first term, so there must be no other.
         elif self.diagnosis.term_count == 1 and (
             partner_key := partner_in_other_namespace(evidence)
         ):
@@ -390,7 +391,7 @@ def host_port_in_use_steps(diagnosis: HostPortInUse, evidence: Evidence) -> Iter
     host ports. Such pods cannot be edited, so the fix is to change a Service or k3s itself.
     """
     if diagnosis.own_replicas:
-        return
+        return  # the pod's own replicas hold the port, which is neither of these cases
     port_holders = look_up_pods(diagnosis.holders, evidence)
     # The Services ("namespace/name") for which k3s has generated this pod, and the holders; or "".
     own_service = service_of(evidence.pod)

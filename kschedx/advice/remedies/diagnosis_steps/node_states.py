@@ -166,9 +166,8 @@ class StartupTaintProposer(Proposer):
         actor = evidence.actor(self.diagnosis.need)
         if self.diagnosis.is_agent_absent:
             yield from self._missing_agent_steps(actor, evidence)
-        elif (
-            actor.includes_waiting_pod
-        ):  # the Pending pod belongs to the agent that should remove the taint
+        elif actor.includes_waiting_pod:
+            # The Pending pod belongs to the agent that should remove the taint.
             action = f"Let {evidence.own_workload} tolerate that taint, if it has to remove it"
             yield ManualStep(
                 action,
@@ -191,7 +190,7 @@ class StartupTaintProposer(Proposer):
             confirm = ""
         else:
             command = ""
-            confirm = checks.node_taints("").command
+            confirm = checks.node_taints(look_for="").command
         yield ManualStep(
             f"Remove the taint, if {agent} is no longer wanted",
             (Row(Label.NOTE, f"remove it from {source} too, or new nodes get it again"),),

@@ -268,7 +268,7 @@ def guess_label_value(unmet: FailedRequirement, evidence: Evidence) -> str:
     }
     candidate_sets = [similar_values]
     is_pool_label = unmet.key in POOL_LABELS or POOL_KEY.search(unmet.key)
-    if is_pool_label and evidence.scale_up is None:
+    if is_pool_label and evidence.scale_up is None:  # no autoscaler may have further, empty pools
         nodes = evidence.cluster.nodes
         target_pools = evidence.target_pools
         is_large_cluster = target_pools.prefers_pool_names
@@ -309,6 +309,7 @@ class AddedNodeRuleProposer(Proposer):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         diagnosis = self.diagnosis
+        # The rule comes from an annotation of the namespace, or from OpenShift's default selector.
         if diagnosis.annotation or diagnosis.cluster_default:
             yield clear_annotation_step(diagnosis.annotation, evidence)
         elif diagnosis.runtime_class:

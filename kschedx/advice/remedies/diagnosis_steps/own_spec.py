@@ -161,9 +161,8 @@ def _template_diff(evidence: Evidence, before: Any, after: Any, path: str) -> Di
 
     owner_is_workload = owner is not None and evidence.own_workload == f"{kind} {owner.name}"
     if owner_is_workload and kind in POD_SPEC_PATHS and not operator_of_pod(pod, evidence.snapshot):
-        template_prefix = (
-            _pod_spec_path(kind).removeprefix(".").removesuffix("spec")
-        )  # "spec.template."
+        # For a Deployment, the prefix is "spec.template.".
+        template_prefix = _pod_spec_path(kind).removeprefix(".").removesuffix("spec")
         return diff_of(evidence.own_workload, before, after, template_prefix + path)
     # The user's manifest is a custom resource, or another object with an unknown layout.
     return diff_of("The pod template", before, after, path)

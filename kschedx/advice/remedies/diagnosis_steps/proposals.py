@@ -4,6 +4,10 @@ The diagnosis says what the pod waits for, such as a volume. A lead is a finding
 is, such as "the CSI driver keeps crashing", and the actor is the component that should provide what
 the pod needs. `Proposals` merges the steps for the diagnosis with the steps for its leads, so that
 the repair of the root cause comes first.
+
+An actor's `certainty` is SEEN if it is certain which program it is. `facts.followed` is the
+diagnosis of the actor's own pod or workload, if kschedx has made one. A lead has the code `CIRCLE`
+if pods wait for each other.
 """
 
 from collections.abc import Iterator
@@ -165,9 +169,7 @@ def lead_steps(lead: Lead) -> Iterator[ManualStep]:
     match lead.code, facts.actor or facts.item:
         case _, Actor() as actor:
             yield from _actor_steps(lead, actor, facts)
-        case "similar-name", _ if (
-            facts.meant
-        ):  # a wrong value, with the one that was probably meant
+        case "similar-name", _ if facts.meant:  # a wrong value, and the one probably meant
             yield edit_step(CorrectValue.of(facts.meant), evidence)
         case "revision-changed", Workload() as workload:
             yield from _revision_steps(lead, workload, facts)

@@ -62,7 +62,7 @@ def is_certain(fix: Candidate, evidence: Evidence) -> bool:
     snapshot = evidence.snapshot
     recorded_message = evidence.agreement.recorded
     if not fix.replayed or any(_patches_unknown_field(step, snapshot) for step in fix.steps):
-        return fix.codes == (ManualStep.code,)
+        return fix.codes == (ManualStep.code,)  # certain only if it is a lone manual step
     missing_fields = describe_missing_fields(pod, snapshot)
     if not missing_fields:
         return True

@@ -104,9 +104,8 @@ class RespectCordon(PodEdit):
                 tolerations += [
                     Toleration(key, "Exists", effect=NO_SCHEDULE) for key in self.needed
                 ]
-                if (
-                    not toleration.effect
-                ):  # it has covered NoExecute too, which a cordon does not use
+                if not toleration.effect:
+                    # It has covered NoExecute too, which a cordon does not use.
                     tolerations.append(replace(toleration, effect=NO_EXECUTE))
             # Any other toleration names the cordon's taint, and is dropped.
         return pod.with_spec(tolerations=tuple(dict.fromkeys(tolerations)))

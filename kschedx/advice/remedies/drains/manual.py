@@ -4,6 +4,9 @@ For example, a PodDisruptionBudget allows no eviction because one of its pods ke
 kschedx cannot simulate a repair of the app, but it can say which pod to get Ready. `simulated` is
 always the final state of the simulated drain or upgrade, and a `LivePod` is a pod in that
 simulation. Budgets are given as "namespace/name".
+
+An operator may write a budget itself; `writer_of` then gives its custom resource. A budget
+`never_allows` an eviction if even all its pods being Ready would not be enough.
 """
 
 from collections.abc import Iterable, Iterator, Sequence

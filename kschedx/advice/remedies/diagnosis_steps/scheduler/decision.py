@@ -156,9 +156,8 @@ def scheduler_disagrees_steps(
                 checks.get("--raw=/readyz", look_for="ok, from the API server")
             )
         return
-    if may_lack_blocking_pods(
-        evidence
-    ):  # the scheduler's reasons are about pods that kschedx has not read
+    if may_lack_blocking_pods(evidence):
+        # The scheduler's reasons are about pods that kschedx has not read.
         yield save_objects_step(evidence.snapshot, "pods")
         return
     # If the scheduler has not tried again yet, its next attempt may well succeed.
@@ -254,9 +253,7 @@ def rule_not_replayed_steps(diagnosis: RuleNotReplayed, evidence: Evidence) -> I
 
 def gated_steps(diagnosis: Gated, evidence: Evidence) -> Iterator[ManualStep]:
     """Yield what to change or to read, so that the controller of the pod's gate removes it."""
-    gate = (
-        diagnosis.first_known_gate
-    )  # None unless the gate is that of a known product, such as Kueue
+    gate = diagnosis.first_known_gate  # None unless it is a known product's, such as Kueue's
     pod = evidence.pod
     if not pod.metadata.uid:
         return  # the pod was never created
@@ -274,7 +271,7 @@ def gated_steps(diagnosis: Gated, evidence: Evidence) -> Iterator[ManualStep]:
             command="" if pod.metadata.controller else command,
             diff=diff if pod.metadata.controller else None,
         )
-    elif gate is not None and gate.objects:
+    elif gate is not None and gate.objects:  # the resource whose status says what it waits for
         command = kubectl("describe", gate.objects, "-n", pod.namespace)
         yield reading_step(
             f"Read what {gate.holder} waits for", command, look_for="conditions and events"

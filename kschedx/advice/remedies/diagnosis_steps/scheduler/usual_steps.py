@@ -47,7 +47,7 @@ def usual_steps(evidence: Evidence) -> Iterator[ManualStep]:
         return
     spec = evidence.pod.spec
     selector_matches_a_node = spec.node_selector and evidence.target_pools.access.selected
-    # The rank OWN_NODES marks a reason, such as too little cpu, on nodes that the pod is meant for.
+    # The rank MEANT_FOR_POD marks a reason, such as too little cpu, on the pod's own nodes.
     has_own_pool = (spec.node_selector or spec.required_nodes) and any(
         recorded.rank(reason) == MEANT_FOR_POD for reason in recorded.reasons
     )
@@ -114,7 +114,7 @@ def _step_for_reason(
     if taint_key := match.groupdict().get("taint"):
         step = replace(step, diff=toleration_diff(evidence, taint_key))
     elif not usual.only_reads and evidence.attempt.pod.spec_requests.get(resource):
-        step = with_lower_requests(step, {resource: None}, evidence)
+        step = with_lower_requests(step, {resource: None}, evidence)  # how much fits is unknown
     return step if usual.only_reads else replace(step, result="the pod may then get a node")
 
 

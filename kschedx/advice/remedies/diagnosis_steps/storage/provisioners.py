@@ -151,7 +151,7 @@ class ProvisioningFailedProposer(ClaimProposer):
             # The answer quotes the whole error, so describing the claim would show nothing new.
             check = _PROVISIONING_CHECKS.get(meaning)
             step = step.with_check(check) if check else check_provisioner_step(action)
-        if action == general_advice:
+        if action == general_advice:  # the error is not one that kschedx knows
             yield replace(step, notes=(NO_FIX,))
             return
 

@@ -90,6 +90,7 @@ class ClassProposer(ClaimProposer):
 
     def allows(self, edits: Edits) -> bool:
         """Also veto having a volume created by a class whose provisioner is not installed."""
+        # An edit with a `volume` binds to an existing one, and so needs no provisioner.
         classes = (e.storage_class for e in edits if isinstance(e, ProvideClaim) and not e.volume)
         are_usable = all(name in self.diagnosis.usable_classes for name in classes)
         return super().allows(edits) and are_usable
@@ -353,7 +354,7 @@ def find_almost_matching_volume(
             continue
         competitors = (c for c in unbound_claims if c.spec.volume_name in ("", volume.name))
         if any(not first_volume_difference(competitor, volume) for competitor in competitors):
-            continue
+            continue  # a waiting claim matches the volume as it is, and will get it
         is_of_other_class = volume_class(volume) != storage_class_name(claim)
         if labels_to_add(claim, volume) or volume.status.phase == "Released" or is_of_other_class:
             return volume

@@ -52,7 +52,10 @@ from kschedx.model.cluster.printed_commands import (
 
 
 class ClaimMissingProposer(ClassProposer):
-    """The fixes for a pod that mounts a claim which does not exist."""
+    """The fixes for a pod that mounts a claim which does not exist.
+
+    `diagnosis.creator` names the controller that should create the claim; empty if the user must.
+    """
 
     diagnosis: ClaimMissing
 
@@ -92,9 +95,8 @@ class ClaimMissingProposer(ClassProposer):
                 evidence, result="the claim is created again, with an empty volume"
             )
             yield replace(step, action=f"{step.action}{proviso}")
-        elif not self.can_simulate_class_change(
-            evidence.snapshot
-        ):  # otherwise a tested fix creates the claim
+        elif not self.can_simulate_class_change(evidence.snapshot):
+            # If it could be simulated, a tested fix would create the claim.
             action = f"Create the claim {diagnosis.name} in namespace {namespace}"
             result = "the pod can be scheduled once the claim has a volume"
             spec = {"accessModes": ["ACCESS_MODE"], "resources": {"requests": {"storage": "SIZE"}}}

@@ -369,9 +369,8 @@ class VolumeElsewhereProposer(ClaimProposer):
                 )
             )
             yield with_out_of_service(step, diagnosis.node)
-        elif diagnosis.users_are_terminating(
-            evidence
-        ):  # all pods that use the volume are terminating or gone
+        elif diagnosis.users_are_terminating(evidence):
+            # All pods that use the volume are terminating or gone.
             yield advise_waiting("Wait until the volume is detached")
         elif relation is Relation.REPLICA:
             yield _one_replica_step(evidence)
@@ -402,9 +401,7 @@ def volume_in_use_steps(diagnosis: VolumeInUse, evidence: Evidence) -> Iterator[
     """Yield the advice for a claim or a disk that only one pod may use, and another pod has."""
     if evidence.situation not in (Situation.FULL_NOW, Situation.PLACEMENT_EXCLUDES_ALL):
         return
-    if diagnosis.is_used_by_replica(
-        evidence
-    ):  # another replica of the same workload has the volume
+    if diagnosis.is_used_by_replica(evidence):  # another replica of the same workload has it
         yield _one_replica_step(evidence)
     else:
         step = ManualStep(
@@ -483,7 +480,7 @@ def storage_full_steps(diagnosis: StorageFull, evidence: Evidence) -> Iterator[M
         result=CLAIM_GETS_VOLUME,
         remedy=RemedyKind.RAISE_LIMIT,
     ).with_check(checks.get("pv", look_for="Released volumes of that class"))
-    if diagnosis.largest_bytes:
+    if diagnosis.largest_bytes:  # a smaller volume would still fit
         size = show_bytes(diagnosis.largest_bytes)
         action = f"Recreate the claim with {size}, if that is enough"
         diff = field_diff(

@@ -317,9 +317,8 @@ class QuotaExceededProposer(RefusedProposer):
         defaults_step = None
         if isinstance(workload, Workload):
             defaults_step = limit_range_step(workload, quota, evidence.snapshot)
-        if injected_container_step(
-            refusal, evidence
-        ):  # the usual step is then about that container
+        if injected_container_step(refusal, evidence):
+            # The usual step is then about that container.
             yield usual_step
             if defaults_step:
                 yield defaults_step
@@ -335,7 +334,7 @@ def _recount_quota_step(quota: str, namespace: str) -> ManualStep:
     return ManualStep(
         f"Save and recreate ResourceQuota {quota}, if the count stays wrong",
         (Row(Label.HARM, "the quota limits nothing meanwhile"),),
-        f"{show} > {_SAVED_QUOTA_FILE} && {recreate}" if show else "",
+        f"{show} > {_SAVED_QUOTA_FILE} && {recreate}" if show else "",  # empty for an unsafe name
         result="its usage is counted anew",
     )
 
@@ -394,9 +393,8 @@ class PolicyDeniesProposer(DeniedProposer):
     diagnosis: PolicyDenies
 
     def check(self, evidence: Evidence) -> Check:
-        name = (
-            [self.diagnosis.name] if self.diagnosis.name else []
-        )  # without one, list all policies
+        # Without a name, the command lists all policies.
+        name = [self.diagnosis.name] if self.diagnosis.name else []
         look_for = "the expressions under validations"
         return checks.get("validatingadmissionpolicy", *name, "-o", "yaml", look_for=look_for)
 

@@ -159,9 +159,8 @@ def pods_not_ready_steps(diagnosis: PodsNotReady, evidence: Evidence) -> Iterato
     pod, fault = first_fault
     action = f"Find out why pod {pod.name} {fault.state}{proviso}"
     step = reading_step(action, log_command(pod, fault.container), look_for="the last error")
-    yield replace(
-        step, is_always_shown=True
-    )  # keep it even if other advice already says where to look
+    # Keep the step even if other advice already says where to look.
+    yield replace(step, is_always_shown=True)
     if diagnosis.in_rollout and fault.container:
         yield from _stop_old_pod_first(pod, evidence)
 
@@ -185,7 +184,7 @@ def _stop_old_pod_first(new_pod: Pod, evidence: Evidence) -> Iterator[ManualStep
             result="the new pod has the claim to itself",
             remedy=RemedyKind.STRATEGY,
             is_guess=True,
-            edits=(SetStrategy(key_of(workload), 0, 1),),
+            edits=(SetStrategy(key_of(workload), max_surge=0, max_unavailable=1),),
             in_template=True,
         )
 
