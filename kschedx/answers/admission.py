@@ -4,6 +4,7 @@ Kueue keeps a Job suspended, or its pods gated, until a queue has quota for it, 
 cannot say why the job waits. This module finds such jobs, groups those with the same cause, and
 adds an explanation of each group to the report. A `QueuedJob` is one job that Kueue admits as a
 whole, with its pods and its Workload, which is Kueue's object that asks for the quota.
+`evidence.pending` is set only if Kueue has released the job, and one of its pods fits no node.
 """
 
 from __future__ import annotations
@@ -276,15 +277,18 @@ class Admissions:
         for job in jobs:
             candidates += [job_pod for job_pod in job.pods if job_pod.pending]
         objects = [item for item in candidates if item is not None]
-        if not objects or (self.kueue.reuses_attempts and need is None):
+        is_overview = self.kueue.reuses_attempts
+        # An overview looks for leads only if the jobs wait for Kueue's controller to act.
+        if not objects or (is_overview and need is None):
             return explanation
 
-        cluster = self._replays.of(Pod()).cluster
+        cluster = self._replays.of(Pod()).cluster  # An empty pod selects the default scheduler.
         leads = self._replays.leads_for_queued_job(objects, need, cluster)
         # A lead that says what happens if nobody acts overrides what the diagnosis says about it.
         decisive = next((lead for lead in leads if lead.outlook), None)
         if decisive and decisive.outlook:
             reported = replace(reported, outlook=(decisive.outlook.text,))
+        # It also replaces the reason, unless the state of the controller is merely unknown.
         if decisive and decisive.code != "actor-unknown":
             reported = replace(reported, reason=decisive.message, shared_reason=decisive.message)
             reported = replace(reported, clauses=(decisive.statement,))
@@ -442,7 +446,7 @@ def _explain_admission(
         evidence.holders(evidence.shortfalls[0]) if isinstance(diagnosis, QuotaUsed) else []
     )
     recorded = workload.status.condition("QuotaReserved")
-    fits: bool | None = None
+    fits: bool | None = None  # whether the pods fit the nodes; None if that was not checked
     if evidence.pending:
         fits = False
     elif fit is not None:

@@ -68,7 +68,8 @@ def check(  # noqa: PLR0913
         _collect_findings, change=change, setup=setup, settings=settings, with_fixes=with_fixes
     )
     new, in_base, applied = find_in(snapshot)
-    if assumed_cluster_notes:
+    is_cluster_assumed = bool(assumed_cluster_notes)
+    if is_cluster_assumed:
         # Pods that must keep apart may spread to the nodes that were assumed for other workloads,
         # which hides that their own nodes are too few. Check them in a smaller cluster too.
         for cluster, workloads in smaller_assumed_clusters(change, snapshot):
@@ -81,6 +82,7 @@ def check(  # noqa: PLR0913
     manifests = plan.manifests
     snapshot = plan.before
     enabled = settings.apply_to(new)
+    # Keep the findings that the baseline lacks, or that are worse than in the baseline.
     reported = worse_than(enabled, with_current_names(accepted, enabled, manifests.items))
     accepted_count = len(enabled) - len(reported)
     reported = [
@@ -108,7 +110,7 @@ def check(  # noqa: PLR0913
         scheduler=setup.scheduler.name,
         version_assumed=setup.version_assumed,
         node_count=len(snapshot.all(Node)),
-        cluster_assumed=bool(assumed_cluster_notes),
+        cluster_assumed=is_cluster_assumed,
         checked=_list_checked_objects(applied, new),
         findings=tuple(sorted(reported, key=lambda finding: finding.order)),
         # CheckOutcome lists its values from worst to best, so this is the worst outcome.

@@ -118,10 +118,11 @@ class RenderedRepository:
         if question.stdin_as:
             manifests = manifests.with_stdin_as(question.stdin_as)
         change = replace(question.change_template, manifests=_with_errors(manifests, broken_values))
-        if repository.base is None:
+        if repository.base is None:  # no --base-ref; `change.base` has the manifests of --base
             return change if change.base else replace(change, release=repository.release)
 
         # With --base-ref, the previous version is rendered from a commit.
+        # `change.prune` is None if the user has not said whether the apply prunes.
         prune = cluster.prunes if change.prune is None else change.prune
         manifests, base = self._reader.read_change(cluster, manifests)
         # Only the parts that the change touches were read. Without a snapshot, add the objects of
@@ -262,6 +263,7 @@ def _merge_findings(
         # A cluster is named after its folder, so the path of the file may already show it.
         path = finding.points_at.file if finding.points_at else ""
         path_shows_cluster = len(names) == 1 and path.startswith(f"{names[0]}/")
-        needs_no_note = finding.about_input or path_shows_cluster or names == ["."]
+        is_top_folder = names == ["."]
+        needs_no_note = finding.about_input or path_shows_cluster or is_top_folder
         rows = () if needs_no_note else [Row(Label.NOTE, f"in {join_all(names)}")]
         yield replace(finding.with_rows(*rows), clusters=tuple(names))

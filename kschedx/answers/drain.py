@@ -141,10 +141,11 @@ def drain_report(result: ChangeResult, setup: Setup, plan: DrainPlan) -> DrainRe
 def drain_with_fixes(report: DrainReport, result: ChangeResult, fixes: ChangeFixes) -> DrainReport:
     """Return the report with the fixes. If a stuck drain has none, say where to look instead."""
     blockers = result.drain.blockers if result.drain else None
-    if blockers is None:
+    if blockers is None:  # The drain is not stuck.
         return replace(report, fixes=fixes.items, rejected_fixes=fixes.rejected)
     # kubectl refuses some pods unless it gets a flag such as --force. Suggest a simulation with
-    # the missing flags, unless there is a fix, or a single edit among the harmful ones (`avoid`).
+    # the missing flags, unless there is a fix, or the flags alone would do. They do if one of the
+    # fixes that work but are harmful (`avoid`) has only one edit.
     blocked_pods = blockers.stuck.blocked
     flags_suffice = any(len(fix.edits) == 1 for fix in fixes.avoid)
     missing_flags = sorted(

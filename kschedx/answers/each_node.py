@@ -89,7 +89,7 @@ class CaseRunner(Record, dict=True):
         also each zone if there are several.
         """
         is_by_node = each in (None, EACH_NODE, f"{EACH_NODE}s")
-        label = None if is_by_node else each
+        label = None if is_by_node else each  # the label that groups nodes; None for no groups
         zones = {self.snapshot.all(Node)[name].labels.get(ZONE) for name in self.nodes} - {None}
         if each is None and len(zones) > 1:
             label = ZONE
@@ -189,7 +189,7 @@ class CaseRunner(Record, dict=True):
         # Each workload is explained by simulating the first of its worst cases again.
         entries_by_case: dict[tuple[str, str], list[FragileWorkload]] = {}
         for entry in report.shown_in_full:
-            if with_fixes or not entry.risk.cause:
+            if with_fixes or not entry.risk.cause:  # It lacks a fix or a cause.
                 entries_by_case.setdefault((entry.domain, entry.cases[0]), []).append(entry)
 
         def complete(case: Case) -> list[FragileWorkload]:

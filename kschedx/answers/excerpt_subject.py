@@ -107,7 +107,7 @@ def _with_node_states(report: WhyReport, cluster: ClusterView) -> WhyReport:
     nodes = cluster.snapshot.all(Node)
     obstacles = {node.name: describe_node_obstacle(node, cluster) for node in nodes.values()}
     # Faulty, cordoned and tainted nodes come before those that are merely full.
-    nodes_by_state: dict[str, list[str]] = {}
+    nodes_by_state: dict[str, list[str]] = {}  # The state "" has the nodes without a problem.
     for name in sorted(obstacles, key=lambda node_name: not obstacles[node_name]):
         problems = obstacles[name], _lack_of_room(cluster.nodes[name])
         state = ", and ".join(filter(None, problems))
@@ -166,6 +166,7 @@ def _describe_other_pending(
 def _pods_with_details(pods: list[Pod], snapshot: Snapshot) -> list[Pod]:
     """Return the pods of which the excerpt has more than a table row; all pods if there is none."""
     with_reason = [pod for pod in pods if quoted_reason(pod)]
+    # A table row does not show a pod's owners, so a pod with known owners was shown in more detail.
     described = [pod for pod in pods if unknown.OWNERS not in snapshot.unknown_fields_of(pod)]
     warned = [pod for pod in pods if _has_warning(pod, snapshot)]
     # A pod whose name is not shown may be any of the others. If only such pods have Warnings, they

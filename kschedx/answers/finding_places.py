@@ -40,6 +40,8 @@ _KEYS_WITHOUT_SECRETS: Final = frozenset(
 """The keys of mappings and lists that hold no secrets, so a finding may quote values in them."""
 _GROUP_KEYS: Final = frozenset({"resources", "strategy", "tolerations", "updateStrategy"})
 """The keys of mappings and lists whose values only work together, such as requests and limits."""
+_NO_EDITS: Final[FileEdits] = {}
+"""Passed in place of edits, to work on the repository's files as they are."""
 _MAX_SEARCHES: Final = 60
 """The most fields and fixes whose lines are searched. Each search takes a few renderings."""
 _MAX_SHOWN: Final = 60
@@ -74,7 +76,7 @@ class FindingPlaces:
         self._searches += 1
         if self._searches > _MAX_SEARCHES:
             return None
-        return self._origins.place_of(subject, address, {})
+        return self._origins.place_of(subject, address, _NO_EDITS)
 
     def _locate_field(self, field: ManifestField, subject: RenderedObject) -> ManifestField:
         """Return the field of a rendered object, moved to the source line that sets its value."""
@@ -108,7 +110,7 @@ class FindingPlaces:
 
     def _find_parent_key(self, place: FilePlace, address: Address) -> FilePlace:
         """Return the nearest line above `place` with the last key of `address`; else `place`."""
-        text_above = self._origins.file_text(place.file, {})[: place.start]
+        text_above = self._origins.file_text(place.file, _NO_EDITS)[: place.start]
         matches = list(re.finditer(rf"(?m)^[ -]*{re.escape(str(address[-1]))}:", text_above))
         if not matches:
             return place
@@ -146,12 +148,14 @@ class FindingPlaces:
         if no such lines are found. `cluster_count` is the number of clusters that need the fix.
         """
         if not any(row.label is Label.IN_GIT and row.lines for row in fix.notes):
-            return fix
+            return fix  # The fix shows no diff, whose `lines` could be located.
         wish = replace(wish_of(fix, cluster, self._findings), cluster_count=cluster_count)
         if not wish.patches or any(_is_as_written(subject) for subject, _ in wish.patches):
             return fix
         self._searches += 1
-        if self._searches > _MAX_SEARCHES or not (edits := self._patcher.edits_for(wish, {})):
+        if self._searches > _MAX_SEARCHES or not (
+            edits := self._patcher.edits_for(wish, _NO_EDITS)
+        ):
             return fix
         locations = [
             f"{self._origins.repository.display_path(file)}:{self._first_changed_line(file, edits)}"
@@ -167,7 +171,7 @@ class FindingPlaces:
 
     def _first_changed_line(self, file: str, edits: FileEdits) -> int:
         """Return the number of the first line that the edits change; the last if they append."""
-        old_lines = self._origins.file_text(file, {}).splitlines()
+        old_lines = self._origins.file_text(file, _NO_EDITS).splitlines()
         new_lines = self._origins.file_text(file, edits).splitlines()
         for number, (old, new) in enumerate(zip(old_lines, new_lines, strict=False), start=1):
             if old != new:

@@ -173,6 +173,6 @@ def closing_sentences(results: Sequence[SimulatedCase], noun: str) -> str:
     case_noun = "drain" if noun == "drain" else "failure"
     if_harmless = if_doubts_are_harmless(sum(result.ends_well for result in results), case_noun)
     if not safe_names or len(safe_names) == len(results):
-        return f"{method} {if_harmless}".rstrip()
+        return f"{method} {if_harmless}".rstrip()  # Names help only if just some cases are safe.
     count = f"{len(safe_names)} of {len(results)} {inflect(len(safe_names), 'has', 'have')}"
     return f"{method} {count} no risk: {join_few_names(safe_names)}. {if_harmless}".rstrip()

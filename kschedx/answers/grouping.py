@@ -90,7 +90,7 @@ def _sampling_notes(explained: Iterable[tuple[Pod, ExplainedPod]]) -> Iterator[R
     """
     for _, result in explained:
         explanation = result.explanation
-        if explanation.sought is not None:
+        if explanation.sought is not None:  # the number of fitting nodes at which the search stops
             yield Row(
                 Label.UNSURE,
                 f"the scheduler scores only the first {explanation.sought} of the "
@@ -126,6 +126,7 @@ def _worst_first(explanation: Explanation) -> tuple[bool, int, bool, int, str]:
     """Return the sort key that puts the most serious group of pods first."""
     # A pod whose init container waits for other pods comes after those, which are the root cause.
     waits_for_other_pods = bool(explanation.diagnosis.facts.get("waits_for"))
+    # A pod that has a node but is stuck there ranks like one whose volume is on another node.
     situation = Situation.VOLUME_ELSEWHERE if explanation.stuck else explanation.situation
     preemption_helps = explanation.preemption is not None and bool(explanation.preemption.nodes)
     return (

@@ -178,7 +178,7 @@ class _IncidentFinder:
         for diagnosis in _diagnoses(row):
             awaited.update(_awaited_nodes(diagnosis, self._cluster))
         if not awaited - {""}:
-            return None
+            return None  # No diagnosis names a node. And if only some do, "" matches no outage.
         for outage in self._outages:
             if awaited <= set(outage.nodes):
                 return _IncidentKey(outage.incident, outage)
@@ -230,6 +230,7 @@ class _IncidentFinder:
             return None
         if pool is None or not pool.is_labelled:
             return None
+        # The obstacle stops the autoscaler from adding a node. `lack.nodes` are those without room.
         scale_up_obstacle = explanation.scale_up.obstacle if explanation.scale_up else None
         if scale_up_obstacle is None and not lack.nodes >= set(pool.nodes):
             return None  # the pool's other nodes may have room

@@ -84,6 +84,7 @@ class KnownCases:
         parts = self._parts(report.nodes, report.domain)
         assessment = report.assessment
         owners = frozenset[Owner]().union(*parts.values())
+        # A plain outage has no `cause`, whose words might hold for this node only.
         has_only_plain_outages = all(
             risk.code is RiskCode.OUTAGE and risk.effect and not risk.cause
             for risk in assessment.risks
@@ -126,6 +127,7 @@ class KnownCases:
         `domain` is a word such as "zone" if the case is a group of nodes, and else empty.
         """
         node = self._cluster.nodes[names[0]]
+        # The shortcuts hold only for a single, healthy worker.
         if domain or is_control_plane(node.node) or runs_etcd(node.node) or node.node.is_unready:
             return {}
         pods = self._store.pods.on_nodes(names)

@@ -85,7 +85,7 @@ def with_metrics_to_save(snapshot: Snapshot, setup: Setup) -> Snapshot:
 def _with_metrics(queries: Sequence[MetricsQuery], snapshot: Snapshot, setup: Setup) -> Snapshot:
     """Run the queries, and return the snapshot with their PodMetrics, or marked as lacking them."""
     items = setup.read_metrics(queries) if setup.read_metrics else ()
-    if items is None:
+    if items is None:  # The metrics could not be read.
         return replace(snapshot, unread=snapshot.unread | {PodMetrics.kind_name})
     if not items:
         return snapshot
@@ -191,13 +191,14 @@ def queries_for(pods: Iterable[Pod], cluster: ClusterView) -> list[MetricsQuery]
             )
             for key, value in shared_labels
         )
+        # The key is empty if the replicas share no label.
         pod_count, _, key, value = min(choices, default=(0, False, "", ""))
         # One large workload, such as a DaemonSet, must leave some of the limit for the others.
         if key and pod_count <= remaining_pods // 2:
             values_by_query.setdefault(MetricsQuery(pod.namespace, key), set()).add(value)
             remaining_pods -= pod_count
             replicas.clear()
-        elif pod.spec.node_name:
+        elif pod.spec.node_name:  # Only a pod on a node has metrics.
             values_by_query[MetricsQuery(pod.namespace, name=pod.name)] = set()
 
     queries = []

@@ -371,6 +371,7 @@ class _Search(Record, dict=True):
                 _failure_reason(self._report(harmless + 1)),
             )
 
+        # A maximum of 0 means that no value works. The report for one step then says why.
         best = self._report(completing) if completing else None
         assessment = self._report(completing or 1).assessment
         is_next_unknown = failing is not None and failing.outcome is RolloutOutcome.NOT_CHECKED
@@ -384,6 +385,7 @@ class _Search(Record, dict=True):
             *self._rows(harmless_limit, completing_limit, failing, completing),
             *self.setup.doubt_rows(self.snapshot),
         )
+        # A ceiling that is the API server's own limit is a true maximum.
         may_be_higher = (reached_ceiling and completing != self._server_limit) or is_next_unknown
         shows_table = best and not assessment.table(best.effects).is_detail
         return MaximumReport(
@@ -431,7 +433,7 @@ class _Search(Record, dict=True):
                 f"{name} can {verb} {bound} {self._amount(completing)}{per_pod}, "
                 "and evicts nothing for that"
             )
-        if harmless.most is None:
+        if harmless.most is None:  # No value works without an eviction.
             return (
                 f"{name} can {verb} {bound} {self._amount(completing)}{per_pod}, "
                 "but evicts other pods even with less"

@@ -138,13 +138,14 @@ class Case(Record):
     def harmless_report(self, effects: tuple[Effect, ...], assessment: Assessment) -> NodeCase:
         """Return the report for a case in which every workload gets its pods back."""
         is_drain = isinstance(self.scenario, Maintenance)
-        outcome = change_outcome(assessment) if is_drain else failure_outcome(assessment, [True])
+        successes = [True]  # as if one order of events had been simulated, and had ended well
+        outcome = change_outcome(assessment) if is_drain else failure_outcome(assessment, successes)
         cause = assessment.risks[0].clause if assessment.risks else ""
         return NodeCase(self.name, self.nodes, outcome, cause, effects, assessment)
 
     def _report(self, result: ChangeResult) -> NodeCase:
         assessment = result.assessment
-        if result.drain is None:
+        if result.drain is None:  # The case is a failure of nodes.
             outcome = outcome_of_failure(result)
             cause = assessment.reason
         else:
@@ -215,7 +216,7 @@ def _without_first_blocker(result: ChangeResult) -> Maintenance | None:
     refusals = _routine_refusals(result)
     blocked_despite_flags = blockers.with_options.blocked
     budgets = list(blocked_despite_flags[0].budgets) if blocked_despite_flags else []
-    if budgets and not refusals:
+    if budgets and not refusals:  # Routine flags are added first, in a stage of their own.
         unblocked = without_budgets(drain, budgets)
         return None if unblocked.snapshot is drain.snapshot else unblocked
     reasons = refusals or {blocked.why for blocked in _blocked_pods(result)}

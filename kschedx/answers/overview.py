@@ -77,6 +77,7 @@ def _size(row: OverviewRow) -> int:
 
     It is 0 if the row is old, ends by itself, or only follows from another row.
     """
+    # A situation is a `finding` if it counts as a problem, unlike a pod that is just starting.
     problems = (
         explanation
         for explanation in row.explanations

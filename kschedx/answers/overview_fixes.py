@@ -3,6 +3,9 @@
 The overview has one row for each cause that keeps pods from running. A row's fixes come from the
 full answer of `why` for one of its pods or workloads, which is costly. So only the most urgent rows
 get a fix, and only the best one. If there is just one cause, the full answer is shown.
+
+A row's `owners` are its workloads, and its `explanations` are about their Pending pods.
+`first_faulty` is set if the row is about a workload itself, such as one whose pods are refused.
 """
 
 from collections.abc import Callable, Sequence
@@ -43,7 +46,7 @@ def with_overview_fixes(report: WhyReport, replays: AllReplays, answer_for: Answ
     rows = list(report.overview)
     # If only one row would be left without a fix, there is room for its fix too.
     urgent_rows = rows[:_URGENT_ROWS] if len(rows) > _URGENT_ROWS + 1 else rows
-    costly_workloads = set[ObjectName]()
+    costly_workloads = set[ObjectName]()  # Their search has hit the work limit, and would again.
     for position, row in enumerate(urgent_rows):
         # A remedy covers all the row's workloads, which a fix for the first one would not.
         has_remedy = row.forecast is not None or row.fix_for_all is not None

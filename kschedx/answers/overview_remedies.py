@@ -4,6 +4,9 @@ The overview, which `kschedx why` prints without a target, has one row for each 
 pods from running. A row may hold the pods of several workloads, so a fix for one of them is not
 enough. The "remedy" of a row is either a forecast of what happens if the user just waits, as for a
 preemption or a scale-up, or one fix for all its pods, such as more nodes.
+
+A row's `placed_count` is None unless its pods fit one by one but not together. It then says how
+many of them get a node.
 """
 
 from collections.abc import Sequence
@@ -115,7 +118,8 @@ def _forecast(row: OverviewRow, pods: Sequence[Pod], replays: AllReplays) -> For
         labels = Label.PREEMPTION, Label.THEN
         lines = tuple(line for line in explanation.diagnosis.rows if line.label in labels)
         return Forecast(explanation.diagnosis.outlook, lines)
-    wording = Wording(replays.any_cluster, "", pods[0])
+    no_namespace = ""  # so that every name keeps its namespace
+    wording = Wording(replays.any_cluster, no_namespace, pods[0])
     return Forecast((outlook.text,), tuple(eviction_rows(outcome, wording, Label.PREEMPTION)))
 
 

@@ -52,7 +52,7 @@ def why_group_or_queue(
     has the given name.
     """
     if question.target is None or question.node is not None:
-        return None
+        return None  # The question is about all pods, or about one node.
     try:
         # The ordinary `why` explains the custom resources of operators.
         if find_resource(snapshot, question.target, question.namespace) is not None:
@@ -147,7 +147,7 @@ def _why_group(
     # A group that waits for Volcano itself or for terminating pods gets advice without a search.
     if question.with_fixes and (step := gang_step(explanation)):
         fixes = advise(ManualProblem([step]))
-    elif question.with_fixes and explanation.state.finding:
+    elif question.with_fixes and explanation.state.finding:  # The group is blocked.
         from kschedx.advice.problems.edit_problem import SolverProblem
         from kschedx.advice.remedies.queues.pod_groups import GroupSolver
         from kschedx.advice.wording.fixes import wording_for
@@ -224,7 +224,7 @@ def require_batch_kinds(snapshot: Snapshot) -> None:
 
 def batch_notes(batch: Batch) -> Iterator[str]:
     """Yield notes on what is assumed or uncertain in the replay of a batch scheduler."""
-    if batch.assumed:
+    if batch.assumed:  # It says why the real configuration is not known.
         yield f"the scheduler's default configuration is assumed: {batch.assumed}"
     if batch.not_modelled:
         yield f"not replayed: {', '.join(batch.not_modelled)}"

@@ -4,6 +4,8 @@ The answer rests on two things. A "dry run" of the scheduler's preemption for on
 node and victims it would choose. A simulation over time shows what happens to all waiting pods of
 the workload, and to their victims; its result is the "outcome". If the pod's priority is too low,
 higher ones are tried, and the lowest that helps is offered as a fix.
+
+`assumed` is the edit that gives the pod the class of --priority-class, or None without that option.
 """
 
 from collections.abc import Sequence
@@ -126,6 +128,7 @@ def preempt(snapshot: Snapshot, question: PreemptQuestion, setup: Setup) -> Pree
         names_victims=report.is_class_assumed,
     )
     fixes = advise(problem)
+    # `replays` counts the edits that were tried. An empty `Fixes()` stands for "nothing was tried".
     has_answer = fixes.items or fixes.replays or problem.is_searched
     return replace(report, fixes=fixes if has_answer else Fixes())
 
@@ -261,7 +264,7 @@ def _preempt_in_kueue(
     report = why(snapshot, why_question, setup)
     admission = report.admission
     if admission is None or (admission.has_quota and report.featured_explanation is not None):
-        return None
+        return None  # Kueue has no part in it, or has given its quota, and a pod waits for a node.
     _, namespace, name = admission.target.split("/")
     # A gated pod has an explanation of its own. A suspended Job has no pods, and so has none.
     explanation = report.explanations[0] if report.explanations else None

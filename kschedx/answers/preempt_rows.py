@@ -58,7 +58,7 @@ def with_preempt_rows(
 
 def _diagnosis_rows(report: PreemptReport, explanation: Explanation) -> Iterator[Row]:
     """Yield why the pod has no node, except the rows on preemption, which this module writes."""
-    if report.winners or not report.diagnosis:
+    if report.winners or not report.diagnosis:  # With `winners`, it fits without evictions.
         return
     rows = [row for row in explanation.diagnosis.rows if row.label is not Label.PREEMPTION]
     yield from rows
@@ -134,7 +134,7 @@ def _outcome_with_victims(report: PreemptReport, wording: Wording) -> Outcome | 
     outcome = report.outcome_of_evictions
     if outcome is not None and (outcome.victims or not outcome.not_checked):
         return outcome
-    if not (report.victims and report.enabled):
+    if not (report.victims and report.enabled):  # `enabled`: whether the scheduler preempts at all
         return None
     by_workload: dict[ObjectName, list[EvictedPod]] = {}
     for victim in report.victims:

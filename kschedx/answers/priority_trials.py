@@ -128,7 +128,7 @@ class PriorityTrials(Record, dict=True):
 
     def preempts_as_system_pod(self) -> bool:
         """Return whether the pod would preempt with the highest of the system's priorities."""
-        highest = RaisePriority(max(SYSTEM_PRIORITIES.values()), "")
+        highest = RaisePriority(max(SYSTEM_PRIORITIES.values()), priority_class="")
         return chosen_preemption(self.attempt(highest)) is not None
 
     def lost_partner(self, attempt: Attempt) -> str:

@@ -163,7 +163,7 @@ class Replay:
         )
         if with_remedies:
             evidence = replace(evidence, is_featured=True)
-            if evidence.replay_autoscaler:
+            if evidence.replay_autoscaler:  # The autoscaler is replayed for this pod.
                 evidence = replace(evidence, autoscaler=autoscaler)
         # With partial input, such as pasted text, keep only what does not rest on unknown fields.
         return drop_unproven_results(evidence) if self.snapshot.unknown else evidence
@@ -317,7 +317,7 @@ def map_pending(
         # A pod with a node, or with unknown fields, is explained by its own status and events, so
         # it shares no result.
         if pod.spec.node_name or replay.snapshot.unknown_fields_of(pod):
-            key = pod.key, ""
+            key = pod.key, ""  # The two slots keep pod keys and equivalence keys apart.
         else:
             key = "", replay.scheduler.equivalence_key(replay.cluster.view(pod))
         representative = representative_by_key.setdefault(key, pod)

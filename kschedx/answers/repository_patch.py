@@ -96,7 +96,7 @@ def _why_not_patchable(wanted: _FindingToFix) -> str:
     fix = wanted.finding.fixes[0]
     if fix.has_price:
         return "fix 1 does harm, so a person has to decide"
-    if wish_of_first_fix(wanted.finding, wanted.cluster, ()) is None:
+    if wish_of_first_fix(wanted.finding, wanted.cluster, findings=()) is None:
         return "fix 1 is a manual step, or changes more than these manifests"
     return ""
 
@@ -150,7 +150,7 @@ def _failed_fixes(
     that cannot be traced to one fix, the last fix is blamed, and the caller tries again.
     """
     last_fix = list(patched)[-1:]
-    if after is None:
+    if after is None:  # The patched repository is not valid.
         return last_fix
     patched_objects = {(entry.cluster.name, entry.finding.object) for entry in patched.values()}
     objects_with_new_findings = set()
@@ -199,7 +199,7 @@ def _diffs(rendered: RenderedRepository, edits: FileEdits) -> list[str | None]:
 
 
 def _notes_on_shared_files(rendered: RenderedRepository, edits: FileEdits) -> Iterator[str]:
-    """Yield a note for each patched file that several kustomizations read."""
+    """Yield a note for each patched file that several overlays read."""
     shown_path = rendered.question.repository.display_path
     for path in sorted(edits):
         overlays = list(map(shown_path, rendered.patcher.overlays_reading(path)))

@@ -158,7 +158,8 @@ def find_resource(snapshot: Snapshot, target: str, namespace: str | None) -> Res
         return ResourcePods(resource, resource_namespace, of_kind[matches[0]])
     word_is_namespace = any(pod.namespace == kind_word for pod in snapshot.all(Pod).values())
     may_mean_pod = word_is_namespace and not has_namespace
-    if may_mean_pod or not (of_kind or kind in OPERATOR_KINDS):
+    is_known_resource_kind = bool(of_kind) or kind in OPERATOR_KINDS
+    if may_mean_pod or not is_known_resource_kind:
         return None
     raise _not_found_error(snapshot, of_kind, kind_word, name, namespace)
 

@@ -70,9 +70,8 @@ def try_script(
     assert run is not None
     commands = run.commands
     for command in commands:
-        if isinstance(
-            command, UnreadableLine
-        ):  # A verdict on only a part of a script would mislead.
+        # A verdict on only a part of a script would mislead.
+        if isinstance(command, UnreadableLine):
             raise with_line_number(command.error, command.line)
     outcome = change_outcome(assessment)
     error = None
@@ -113,6 +112,7 @@ def try_script(
         return report
     on_settled(report, Settled.VERDICT if assessment.issues else Settled.ROWS)
     fixes = ChangeFixes()
+    # A doubt is something that could not be checked. It may have a fix if it names objects.
     if assessment.risks or any(doubt.objects for doubt in assessment.doubts):
         # The import is local, so that a harmless script does not pay for loading the search.
         from kschedx.advice.problems.script import script_fixes
@@ -179,7 +179,8 @@ def _prediction(result: ChangeResult, run: SimulatedScript) -> str:
         return f"the pods of {join_few_names(list(map(str, run.deferred)))} would run"
     if any(end.has_changed_cluster for end in run.ends):
         return "no pod stops or starts, and the running pods could be replaced as before"
-    # A reason is given only if it is the same for all commands.
+    # `without_effect` says why a command changes nothing, and is empty for most commands. A reason
+    # is given only if it is the same for all commands.
     reason, *other_reasons = {end.command.without_effect for end in run.ends}
     if not reason and all(end.request.writes for end in run.ends):
         reason = "it changes no field that scheduling reads"

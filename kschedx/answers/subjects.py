@@ -191,6 +191,7 @@ def _without_blaming_the_change(lead: Lead) -> Lead:
 
     Other leads are returned unchanged, and so is a rollout with an evidently wrong value.
     """
+    # `meant` is the value that was probably intended, as for a typo.
     is_mistake = lead.facts is not None and lead.facts.meant is not None
     if lead.code != "revision-changed" or is_mistake:
         return lead
@@ -215,6 +216,7 @@ def _explain_unused_claim(subject: Subject, replays: AllReplays) -> ExplainedWor
     Return None if the subject is no such claim, or if that pod shows no problem of the claim.
     """
     claim = subject.item
+    # `existing` is the number of the subject's pods, here those that use the claim.
     if not isinstance(claim, PersistentVolumeClaim) or subject.state.existing:
         return None
     snapshot = replays.snapshot
@@ -236,7 +238,8 @@ def _explain_unused_claim(subject: Subject, replays: AllReplays) -> ExplainedWor
         isinstance(investigation.diagnosis, ClaimDiagnosis) or shown_state(investigation.evidence)
     ):
         return None
-    # A claim that is not yet overdue may simply still be provisioning.
+    # A claim that is not yet overdue may simply still be provisioning. Only some diagnoses have
+    # the field `overdue`, and the others count as a fault.
     is_young = (
         getattr(investigation.diagnosis, "overdue", None) is False
         and investigation.decisive_lead is None

@@ -3,8 +3,9 @@
 Users paste the output of `kubectl describe` or `kubectl get`, which leaves out fields such as a
 pod's affinity. kschedx's *replay*, its own computation of what the scheduler decides, may then be
 wrong, and so may the *diagnosis* that is derived from it, such as "pod-too-large". In that case the
-answer reports a `InputGap` instead: what the input lacks. The *recorded message* is what the real
-scheduler wrote into the pod's PodScheduled condition, and can confirm a diagnosis.
+answer reports an `InputGap` instead: what the input lacks. The *recorded message* is what the real
+scheduler wrote into the pod's PodScheduled condition, and can confirm a diagnosis. The second
+argument of `InputGap.of`, such as "pods,events", says what to fetch with `kubectl get`.
 """
 
 import re
@@ -100,7 +101,7 @@ def _find_gap(evidence: Evidence) -> InputGap | None:
         or not missing_fields
     ):
         return None
-    if evidence.placement is not None:
+    if evidence.placement is not None:  # The pod has a node.
         return _gap_for_pod_with_node(diagnosis, pod, snapshot)
     if unknown.PHASE in unknown_of_pod:
         return InputGap.of(("the pod's state",))
@@ -153,6 +154,7 @@ def _gap_in_replay(diagnosis: Diagnosis, evidence: Evidence) -> InputGap | None:
     code = diagnosis.code
     gap = gap_in(attempt, snapshot)
     recorded = evidence.agreement.recorded
+    # It is "" for a diagnosis that needs no confirmation, and every message contains "".
     confirming_text = _CONFIRMING_TEXTS.get(code, "").format(getattr(diagnosis, "resource", ""))
     knows_containers = unknown.CONTAINERS not in snapshot.unknown_fields_of(pod)
     lacks_nodes = gap is not None and gap.lacking == OTHER_NODES

@@ -191,7 +191,8 @@ def rollout_with_fixes(
     """
     analysis = result.rollouts[0]
     stuck = analysis.stuck
-    # This run stands in for the fixes that have no simulation of their own.
+    # This run stands in for the fixes that have no simulation of their own. `waits_outside` means
+    # that the rollout waits for something that is not simulated.
     default_run = describe(analysis.after_wait) if report.waits_outside else stuck.run
     runs = tuple(fixes.runs.get(fix.edits, default_run) for fix in fixes.items)
     report = replace(report, fixes=fixes.items, rejected_fixes=fixes.rejected, with_fixes=runs)

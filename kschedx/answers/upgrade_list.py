@@ -305,6 +305,7 @@ def _describe_health_assumptions(
     """Yield what the simulations assume about the pods' readiness and about operators."""
     if options.never_ready:
         yield NEVER_READY
+    # A workload has `members` if it is an operator's custom resource.
     operated = [workload for workload in workloads if workload.members]
     unhealthy = {ObjectName.of(item) for item in operated if has_bad_health(item, snapshot)}
     held = {rollout.workload for rollout in rollouts if rollout.outcome is RolloutOutcome.HELD}
@@ -372,7 +373,7 @@ def _summarize_rollout(
     run = report.worst
     may_get_stuck = report.outcome.finding
     reason = run.reason or (report.strategy if may_get_stuck else "")
-    if report.new_pod is not None:
+    if report.new_pod is not None:  # The outcome depends on whether somebody creates that pod.
         reason = f"{report.stuck_condition}, {run.reason}"
     cause = report.cause
     if may_get_stuck and run.named_step:
@@ -382,6 +383,7 @@ def _summarize_rollout(
     if may_get_stuck:
         pod = next_pod_of(item, Admission(cluster.snapshot, setup.server))
         missing_capacity = format_requests(cluster.view(pod).spec_requests)
+        # The `thieves` are the pods that have taken the room which the rollout has freed.
         competing_pods = tuple(dict.fromkeys(competitor.pod for competitor in run.thieves))
     return RolloutSummary(
         report.workload,

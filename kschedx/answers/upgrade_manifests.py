@@ -4,7 +4,8 @@ An `ApplyPlan` lists the writes and deletions with which a tool would apply the 
 `Target` for each of their workloads. Often the input does not show whether the apply removes a
 field or an object that the manifests leave out. Both possibilities are then simulated, and a
 rollout that gets stuck in only one of them is reported as "not checked". `shown` is the name by
-which the answer calls an object.
+which the answer calls an object. A target's `before` is the workload in the cluster, or None if it
+is new, and its `rollable` is None for a kind without rollouts.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -95,7 +96,7 @@ def simulate_manifests(
         list(_describe_refusals(variant, selection, setup)) for variant in possible_plans
     ]
     first_refusal = next((messages[0] for messages in refusals_by_plan if messages), "")
-    if all(refusals_by_plan):
+    if all(refusals_by_plan):  # If only one plan is refused, that becomes a doubt below.
         raise KschedxError("immutable-field", first_refusal)
 
     chosen = _choose_workloads(possible_plans, change, selection)
@@ -326,7 +327,7 @@ def _scaling_rows(plan: ApplyPlan, simulated: Sequence[Rollable]) -> Iterator[Ro
     for target in plan.targets:
         if (scaling := target.scaling) is None:
             continue
-        if scaling.drops:
+        if scaling.drops:  # The apply takes replicas away.
             yield Row(Label.AUTOSCALER, scaling.clause_after_drop)
         if scaling.drops and scaling.cause:
             yield Row(Label.WHY, scaling.cause)

@@ -429,11 +429,13 @@ def _resolve_if_operated(
     kind_word, slash, _ = target.partition("/")
     kind = find_kind(kind_word) if slash else None
     # "pg" is short for Volcano's PodGroup, which has no rollouts, and for Zalando's postgresql.
-    if slash and (kind is None or (kind.custom and kind.type not in ROLLED_OUT)):
+    may_be_operator_kind = kind is None or (kind.custom and kind.type not in ROLLED_OUT)
+    if slash and may_be_operator_kind:
         return _find_operated_target(snapshot, target, namespace)
     if not slash and not matches_by_name(snapshot, rollables(snapshot), target, namespace):
         return _find_operated_target(snapshot, target, namespace)
     item = find_workload(snapshot, target, namespace)
+    # A StatefulSet scales by itself, even if an operator replaces its pods.
     return _find_operator_of_stateful_set(snapshot, item) if change.replicas is None else None
 
 
@@ -502,6 +504,7 @@ def simulate_change(
         and (operated := _resolve_if_operated(snapshot, name, namespace, change))
     ):
         return _simulate_operated(operated, change, snapshot, setup, options)
+    # With --to, only the operators' kinds whose manifests kschedx can read are simulated.
     has_operated_kind = name and find_kind(name.partition("/")[0]) in OPERATOR_KINDS
     if name and has_operated_kind and change.to:
         operated = _find_operated_target(snapshot, name, namespace)

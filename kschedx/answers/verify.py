@@ -107,8 +107,8 @@ class _Verifier:
                 attempt, has_what_if_changes=self.cluster.snapshot.has_what_if_changes
             ),
         )
-        # `unsupported_version` is the cluster's version if kschedx replays another one in its
-        # place.
+        # `same_reasons` means that the messages differ, but not in substance. That is expected with
+        # an `unsupported_version`: a cluster version in whose place kschedx replays another one.
         if agreement.same_reasons and (version := self._setup.server.unsupported_version):
             return _not_comparable(f"the same reasons, in the wording of {version}")
         if agreement.status is AgreementStatus.DIFFERS and self.cluster.snapshot.lacks_pods:
@@ -122,9 +122,8 @@ class _Verifier:
             why_not = self._why_not_checked(pod)
             if why_not:
                 self._not_checked.append(SkippedPod(PodReference.of(pod), why_not))
-            elif (
-                MIRROR_POD_ANNOTATION not in pod.metadata.annotations
-            ):  # Static pods bypass the scheduler.
+            elif MIRROR_POD_ANNOTATION not in pod.metadata.annotations:
+                # Static pods, which have that annotation, are skipped: they bypass the scheduler.
                 self._replay_on_node(pod)
             self._on_progress("placed pods", done, len(pods))
 
@@ -148,6 +147,7 @@ class _Verifier:
         except CycleError as error:
             self._not_checked.append(SkippedPod(reference, str(error)))
             return
+        # The results are ordered from best to worst, so this is the worst one.
         outcome = max((verdict.outcome for verdict in verdicts), default=FilterResult.FITS)
         causes = causes_of(verdicts)
         if outcome is FilterResult.NOT_CHECKED:

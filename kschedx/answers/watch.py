@@ -204,10 +204,10 @@ def _new_node_helps(
             verdicts = rules.verdicts_on(cluster.nodes[new_node.name])
         except CycleError:
             return None
-        if not verdicts:
+        if not verdicts:  # No rule rejects the pod on the new node.
             return 1
         if all(verdict.outcome is FilterResult.NOT_CHECKED for verdict in verdicts):
-            helps = None
+            helps = None  # It is unknown for this node, but a later one may still fit.
     return helps
 
 

@@ -178,7 +178,7 @@ def _find_pods_in_question(
         return [pod for pod in pods if pod.pending and question.selector.matches(pod.labels)]
     with suppress(KschedxError):  # The error is raised again when the answer is built.
         target_name = with_full_kind(question.target, snapshot)
-        target = _find_target(snapshot, target_name, question.namespace, None)
+        target = _find_target(snapshot, target_name, question.namespace, admissions=None)
         if isinstance(target, Pod):
             return [target]
         if isinstance(target, Namespace):
@@ -217,6 +217,7 @@ def _explain_target(question: WhyQuestion, replays: AllReplays) -> WhyReport:
     admissions = kueue_admissions_of(replays)
     target_name = with_full_kind(question.target, snapshot)
     target = _find_target(snapshot, target_name, question.namespace, admissions)
+    # A namespace stands for its pods. One that is being deleted is explained as an object instead.
     if isinstance(target, Namespace) and not target.metadata.deletion_timestamp:
         report = _explain_all_pending(
             replace(question, target=None, namespace=target.name), replays
@@ -363,7 +364,7 @@ def _explain_all_pending(question: WhyQuestion, replays: AllReplays) -> WhyRepor
         label_clause = "" if question.selector.empty else " with these labels"
         namespace_clause = "" if namespace is None else f" in {asked}"
         notes += (Row(Label.FOUND, f"no pods{label_clause} were found{namespace_clause}"),)
-    if Node.__name__ in snapshot.unread:
+    if Node.__name__ in snapshot.unread:  # Keep the note on the missing rights to list nodes.
         notes += report.note_rows
     namespace_object = snapshot.get(Namespace, namespace or "")
     if namespace_object is not None and namespace_object.metadata.deletion_timestamp:

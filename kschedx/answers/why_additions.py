@@ -55,6 +55,7 @@ def add_overview_and_doubts(report: WhyReport, replays: AllReplays) -> WhyReport
 
 def _note_unknown_fields(report: WhyReport, snapshot: Snapshot) -> Iterator[Row]:
     """Yield a note if the scheduler was replayed although the input lacks fields of pods."""
+    # A `placement` means that the pod has a node already.
     replayed = [
         explanation
         for explanation in report.explanations

@@ -91,11 +91,13 @@ def simulate_controller_reactions(
     start = _undo_changes(snapshot, pairs).with_objects(map(_add_gate, waiting))
     simulate = partial(run, control_plane_of(setup, start), start, _build_change(pairs))
     result = simulate()
+    # A failed attempt to schedule a pod changes nothing.
     has_reactions = any(event.code != "unschedulable" for event in result.world.events)
     if not has_reactions:
         return snapshot, setup
 
     end = _remove_gates(result.snapshot, waiting)
+    # A simulation that has not `settled` was cut off before its end.
     is_reliable = result.world.settled and not any(map(_has_unsimulated_controller, pairs))
     if not is_reliable:
         end = _warn_not_simulated(end)

@@ -122,7 +122,8 @@ def _count_mistakes(name: str, other: str) -> int | None:
     if count is None:
         return None
     are_short_words = len(name) == len(other) <= 4  # noqa: PLR2004
-    if count and are_short_words and set(name) != set(other):
+    has_other_letters = set(name) != set(other)  # not just two swapped ones
+    if count and are_short_words and has_other_letters:
         return None  # "ssd" and "hdd", or "cpu" and "gpu", are different words.
     return count if domain == other_domain else count + 1
 

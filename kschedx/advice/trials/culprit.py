@@ -4,6 +4,9 @@ Those changes are the culprit, and each is a `Suspect`, such as "Deployment batc
 to 20 replicas". The rules and the order of fixes ask here whether a candidate takes such a change
 back, and whether it only moves the shortage to another workload. For example, scaling `batch` back
 to 2 does not count as harm to `batch`.
+
+A suspect `is_own` if it has changed the waiting pod's own workload. Its `pods` are the pods that
+the change has added or altered.
 """
 
 from collections.abc import Iterable, Sequence
@@ -207,7 +210,7 @@ def _is_undone_by(suspect: Suspect, edit: Edit, problem: ProblemFacts) -> bool:
         return restores_template if suspect.revision else isinstance(edit, ReduceReplicas)
     match edit:
         case ScaleBack() | UndoOtherRollout() | HoldPods() if len(_causes_of(problem)) == 1:
-            return True
+            return True  # Such an edit is aimed at a culprit, and there is only this one.
         case ScaleBack() | UndoOtherRollout():
             return edit.owner == change.object.parts
         case HoldPods() | DeleteBarePod():

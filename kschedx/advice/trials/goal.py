@@ -6,7 +6,9 @@ edits, and returns a `SimulatedTrial`, which says whether the goal is reached an
 Kubernetes leaves the order of many events open, so a trial has to work in more than one order.
 
 In a simulation, `world` is the cluster at the end, and `world.subjects` are the workloads that the
-change writes.
+change writes. `goal.rollout` is set only if the risk is a stuck rollout, and `goal.drain` only if
+it is a stuck drain. The risk NO_RESTART means that a workload's next pod would fail, such as the
+replacement of a deleted pod. A trial with a `scenario` brings its own, already edited change.
 """
 
 from __future__ import annotations
@@ -298,7 +300,7 @@ class SimulatedTrial(Record, dict=True):
 
     @cached_property
     def same_cause_results(self) -> list[SimulatedTrial]:
-        """This simulation as seen for each goal in `goal.alike`, with that workload's edits."""
+        """This simulation as seen for each goal in `same_cause_goals`, with its own edits."""
         own_edits = self.goal.edits_of_others(self.trial)
         return [
             SimulatedTrial(
@@ -405,6 +407,7 @@ class SimulatedTrial(Record, dict=True):
             )
         if goal.risk.code is RiskCode.NO_RESTART:
             next_pod = self.failing_next_pod
+            # `gets_node` is None if that is unknown.
             return next_pod.evidence() if next_pod and next_pod.gets_node is False else None
         if self.rollout is not None:
             live = self.rollout.worst.stuck_pod
@@ -497,7 +500,7 @@ class SimulatedTrial(Record, dict=True):
         return None
 
     def with_next_rollout(self, candidate: Candidate) -> Candidate:
-        """Return the candidate with `find_stop_of_restart` recorded in its outcome."""
+        """Return the candidate with `next_rollout` recorded in its outcome."""
         if candidate.outcome is None or self.next_rollout is None:
             return candidate
         outcome = replace(candidate.outcome, next_rollout=self.next_rollout)

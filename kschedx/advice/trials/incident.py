@@ -111,7 +111,7 @@ class Incident(ABC):
         """Return whether any node rejects the waiting pod for a cause of these kinds."""
         evidence = self.evidence
         if evidence is None or self.waiting_is_enough:
-            return False
+            return False  # No pod waits, or its rejection ends by itself and so needs no fix.
         return any(evidence.attempt.grouped.example_causes(kind) for kind in kinds)
 
     def tested(self, candidate: Candidate) -> Candidate:

@@ -96,7 +96,7 @@ class OutcomeSimulator:
                 if not wanted.includes(outcome):
                     del self._known[key]
                     self._unwanted[key, wanted] = outcome
-                elif experiment.item:
+                elif experiment.item:  # Only a simulated workload can have a next rollout.
                     self._not_restarted[key] = experiment
         return self._known.get(key) or self._unwanted.get((key, wanted))
 
@@ -187,7 +187,7 @@ class OutcomeSimulator:
         if not may_be_milder:
             return self.tested(fix, pod)
         # If mere waiting does as well, any amount would seem to be enough.
-        if goal.is_matched_by(self.of((), pod)):
+        if goal.is_matched_by(self.of(edits=(), pod=pod)):
             return self.tested(fix, pod)
 
         def is_enough(milder_edits: Edits) -> bool:
@@ -210,6 +210,7 @@ class OutcomeSimulator:
         """Return the edits with amounts for the pods that are still stuck in their `outcome`."""
         # No amount is known to be enough for more pods than a simulation creates.
         max_pods = max(MAX_PODS_PER_CONTROLLER, len(self.cluster.snapshot.all(Pod)))
+        # `stop` is what keeps the workload from its `wanted` number of pods; None if nothing does.
         if not (outcome and outcome.stop and outcome.wanted <= max_pods):
             return edits
         if outcome.reaches_goal or outcome.not_checked:
@@ -220,7 +221,7 @@ class OutcomeSimulator:
     def _with_lasting_amount(self, fix: Candidate, pod: Pod, goal: Outcome) -> Candidate:
         """Return the fix with a still lower request, if the next rollout needs that."""
         if fix.outcome is None or fix.outcome.next_rollout is None:
-            return fix
+            return fix  # Nothing is known to stop the next rollout.
 
         def lasts(deeper_cut: Edits) -> bool:
             outcome = self.of(deeper_cut, pod)

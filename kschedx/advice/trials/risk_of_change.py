@@ -70,7 +70,7 @@ class RiskOfChange(Record, dict=True):
             live = self.blockers.stuck.blocked[0].pod
         elif risk.workload is not None:
             return risk.effect.owner if risk.effect else Owner(*risk.workload.parts)
-        else:
+        else:  # The risk is the outage of a webhook.
             interrupted = (
                 backend
                 for backend in world.initial.webhooks

@@ -4,6 +4,9 @@ A `Solver` knows one kind of problem, such as a Pending pod. It yields trials, e
 like "lower the cpu request", and tests them. `search` skips the trials that cannot improve on the
 fixes so far, and stops when the work is used up. The card is the short answer, which has places
 for only a few fixes.
+
+A trial can lose to the earlier fixes at two points: before its replay (`_is_pointless`), judged by
+its edits alone, and after it (`_is_redundant`), judged by the fix that it has become.
 """
 
 from __future__ import annotations
@@ -127,6 +130,7 @@ def search(
             if not review.is_worth_simulating(proposed, fixes, with_details=with_details):
                 continue
 
+            # The result is either a fix, or the rule by which the trial loses.
             result: Candidate | FixRule = NO_PLACE
             if not limits.only_shown or would_be_shown(proposed.remedy_kind, card_fixes):
                 result = _replayed(
@@ -172,7 +176,7 @@ def _is_pointless(edits: Edits, fixes: Sequence[Candidate], limits: SearchLimits
     """Return whether the edits need no replay, because they cannot improve on the fixes."""
     return limits.max_per_kind is not None and (
         _count_same_kind(edits, fixes) >= limits.max_per_kind
-        or any(_is_no_better(edits, fix) for fix in fixes)
+        or any(_cannot_beat_fix(edits, fix) for fix in fixes)
     )
 
 
@@ -183,7 +187,7 @@ def _is_redundant(fix: Candidate, kept: Sequence[Candidate], limits: SearchLimit
     same_kind = _count_same_kind(fix.edits, kept)
     if fix.harm:
         return same_kind > 0
-    return same_kind >= limits.max_per_kind or any(_covers(other, fix) for other in kept)
+    return same_kind >= limits.max_per_kind or any(_makes_unnecessary(other, fix) for other in kept)
 
 
 def _count_same_kind(edits: Edits, fixes: Sequence[Candidate]) -> int:
@@ -191,7 +195,7 @@ def _count_same_kind(edits: Edits, fixes: Sequence[Candidate]) -> int:
     return [fix.codes for fix in fixes].count(tuple(edit.code for edit in edits))
 
 
-def _is_no_better(edits: Edits, fix: Candidate) -> bool:
+def _cannot_beat_fix(edits: Edits, fix: Candidate) -> bool:
     """Return whether the edits cannot be better than a fix that was already found."""
     # They include all edits of the fix.
     if all(any(_includes(edit, fix_edit) for edit in edits) for fix_edit in fix.edits):
@@ -208,6 +212,7 @@ def _is_no_better(edits: Edits, fix: Candidate) -> bool:
     sizes = {(edit.cpu_milli, edit.memory_bytes) for edit in fix.edits if isinstance(edit, AddNode)}
     if not sizes:
         return False
+    # A plain copy has a `difference_count` of 0.
     nodes = (edit for edit in edits if isinstance(edit, AddNode))
     return any(
         node.difference_count or (node.cpu_milli, node.memory_bytes) in sizes for node in nodes
@@ -234,13 +239,15 @@ def _includes(edit: Any, other: Any) -> bool:
     return bool(edit == other or (_lower_same_request(edit, other) and edit.after <= other.after))
 
 
-def _covers(earlier: Candidate, fix: Candidate) -> bool:
+def _makes_unnecessary(earlier: Candidate, fix: Candidate) -> bool:
     """Return whether an `earlier` fix makes `fix` unnecessary.
 
     This requires that every node in `fix.nodes` is also in `earlier.nodes`. The two fixes must also
     be alike: they loosen the same placement rules, or they evict the same pods with the same kinds
     of edits, or they begin with the same edit and `fix` needs more others.
     """
+    # Edits of different kinds have the same `rule` if they loosen the same placement rule. An edit
+    # with an empty `rule` stands for itself.
     earlier_rules = frozenset(edit.rule or edit for edit in earlier.edits)
     rules = frozenset(edit.rule or edit for edit in fix.edits)
     same_victims = bool(fix.evicts) and earlier.evicts == fix.evicts and earlier.codes == fix.codes

@@ -88,7 +88,8 @@ def _source_of_spec(pod: Pod, snapshot: Snapshot, namespace: str) -> OperatorRes
     Return "" for an operator's pod that exists already.
     """
     if operated := operator_of_pod(pod, snapshot):
-        return "" if pod.metadata.uid or pod.key in snapshot.all(Pod) else operated
+        exists = bool(pod.metadata.uid) or pod.key in snapshot.all(Pod)
+        return "" if exists else operated
     return top_workload_name(pod, snapshot, namespace)
 
 
@@ -273,7 +274,8 @@ def _make_steps_lasting(fix: Fix, wording: Wording) -> list[LastingStep]:
             # The step has lost its command, which also deleted pods. That becomes its own step.
             deletion = RecreatePods(step.deleted_pods).step(wording.pod, wording.cluster)
             lasting_steps.append(LastingStep(deletion))
-    if all(lasting.step.command for lasting in lasting_steps if lasting.step.owner):
+    custom_resource_steps = (lasting.step for lasting in lasting_steps if lasting.step.owner)
+    if all(step.command for step in custom_resource_steps):
         if custom_resource_edits:
             return with_pod_deletion(lasting_steps, custom_resource_edits, wording)
         return lasting_steps
@@ -364,7 +366,7 @@ def _effect_rows(fix: Fix, wording: Wording, restart: RestartPrice) -> Iterator[
     else:
         rollout = RolloutAfterFix.NEW if restart.starts_rollout else RolloutAfterFix.RUNNING
         yield from outcome_rows(fix.outcome, wording, rollout, _name_new_place(fix))
-        # The baseline is the outcome without the fix.
+        # The baseline is the outcome without the fix. `harm.most` counts evictions at worst.
         avoids_evictions = (
             wording.baseline and wording.baseline.victims and not fix.outcome.harm.most
         )

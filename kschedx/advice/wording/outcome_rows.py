@@ -4,6 +4,10 @@ An example is "Result: the rollout completes, with all 3 pods scheduled". The `O
 result of the simulation, in the worst order of events, and `outcome.best` is that in the best
 order. `wording.baseline` is the outcome without the fix, so that harm which happens anyway is not
 blamed on the fix.
+
+`outcome.stop` is what keeps the workload from getting further, or None. `outcome.not_checked` says
+why the result is unknown, and is empty if it is known. `outcome.harm.most` is the highest number of
+evicted pods in any order of events.
 """
 
 import enum

@@ -3,6 +3,10 @@
 A step is the instruction for one change, and its `target` is the object to change. For example, the
 pod template of a Job is immutable, so its step gets a row that the Job must be recreated. A
 `LastingStep` is a step with advice on where to make it, so that no tool such as Helm reverts it.
+
+A step has an `owner` if it is made in an operator's custom resource instead of its target.
+`deployed_by` is the tool that deploys the target, and `scaled_by` what sets its replicas.
+`wording.new` is true if the pod does not exist yet.
 """
 
 from collections.abc import Iterator, Sequence
@@ -64,7 +68,6 @@ def _follow_up_rows(step: Step, wording: Wording) -> Iterator[Row]:
         count = len(step.deleted_pods)
         pods = inflect(count, "the pod, which is", f"the {count} waiting pods, which are")
         yield Row(Label.NOTE, f"afterwards, delete {pods} not replaced automatically")
-    # A step has an `owner` if it is made in an operator's custom resource instead of its target.
     if target is None or target.kind in ("Node", KUBELET) or step.owner:
         return
     name = _describe_target(target, wording)
@@ -196,8 +199,7 @@ def _with_parents(document: Any, patch: Sequence[Operation]) -> Any:
             continue
         # For "/spec/a/b", the parents are "", "/spec" and "/spec/a".
         for parent in accumulate(operation["path"].split("/")[:-1], "{}/{}".format):
-            # `patched_document` returns None if a path does not exist, so a removal tests for the
-            # parent.
+            # A trial removal tests for the parent: `patched_document` is None if a path is missing.
             is_missing = patched_document(document, [{"op": "remove", "path": parent}]) is None
             if is_missing and parent:
                 add_parent = [{"op": "add", "path": parent, "value": {}}]

@@ -4,6 +4,9 @@ A change must not be called safe only because kschedx ignores a part of it. So e
 gets a `Treatment`: it is simulated, has no effect, is assumed to work, or has an unknown effect. An
 unknown effect, such as that of a new finalizer or webhook, becomes a `Doubt`, which the answer
 shows as something that was not checked.
+
+The default treatment follows from the `KindRole` of the object's kind: what such objects can do to
+pods. `write.named` is the object as the command or the manifest names it, with its API group.
 """
 
 from collections.abc import Iterator, Sequence
@@ -143,6 +146,8 @@ class FieldTreatments(Record, dict=True):
         group = self.write.named.group if self.write.named else ""
         may_affect_pods = self.role in (KindRole.DEFERRED, KindRole.MAY_CHANGE_PODS)
         is_instruction = slash and "k8s.io" not in domain and f".{group}".endswith(f".{domain}")
+        # DEFERRED kinds get their pods later, as from an operator. Their simulation covers a new
+        # object, and the known `ANNOTATIONS`.
         is_simulated = self.role is KindRole.DEFERRED and (
             self.write.old is None or key in ANNOTATIONS
         )

@@ -7,7 +7,9 @@ controllers then react, and any waiting, is simulated in `steps.py`.
 
 A command handles an object in one of two ways. The simulation tracks kinds such as Deployments and
 Nodes, which are looked up and changed. Of other kinds, such as Secrets and Ingresses, usually
-nothing was read, so the command only notes what its write may mean for pods.
+nothing was read, so the command only notes what its write may mean for pods. The `KindRole` of a
+kind says which way applies. `named` is an object as a command names it. Its kind is a `Kind` if
+kschedx has a Python type for it, and else an `OtherKind`.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -164,7 +166,7 @@ class Command(Record, kw_only=True):
         # By default, the scheduler spreads the pods that one Service selects.
         if kind.type is Service and server.input_has_any(Service):
             return KindRole.SIMULATED
-        if role is KindRole.DEFERRED:
+        if role is KindRole.DEFERRED:  # an operator or a batch scheduler makes the object's pods
             role = (
                 KindRole.SIMULATED
                 if self.simulates_operator_resources
@@ -431,12 +433,13 @@ class DeleteObjects(ChangingCommand, kw_only=True):
         needs_listing = (
             selection.labels is not EVERYTHING or selection.fields or selection.all_namespaces
         )
+        # No pod needs an object with the role OTHER, so it does not matter which of them go.
         if needs_listing and role is not KindRole.OTHER:
             raise UndecidedError(
                 f"no {kind.name} was read, so it is not known which it deletes", DoubtCode.NOT_READ
             )
         request.deleted_untracked_names.append(ObjectName(kind_name, namespace, name))
-        if role is KindRole.REFERRED_TO:
+        if role is KindRole.REFERRED_TO:  # pods refer to the object, as to a Secret
             deleted = [address]
             # Without a name, as with --all, the objects that earlier commands have written go too.
             if not name:

@@ -2,8 +2,8 @@
 
 A new pod does not start if a key that it refers to is gone. kschedx usually has not read the old
 object, so the result is partial: a `ConfigContents` lists the keys that the change has written
-(True) or removed (False), and its `keeps_other_keys` says whether the remaining keys stay. No value
-is kept.
+(True) or removed (False), and its `keeps_other_keys` says whether the remaining keys stay: True,
+False, or None if that is unknown. No value is kept.
 """
 
 from collections.abc import Iterator
@@ -47,7 +47,7 @@ def _is_known_to_be_absent(address: tuple[str, str, str], cluster: Snapshot) -> 
     """Return whether the input proves that the cluster has no such ConfigMap or Secret."""
     kind, namespace, _ = address
     if address in cluster.read_keys:
-        return cluster.read_keys[address] is None
+        return cluster.read_keys[address] is None  # it was looked up, and not found
     if cluster.has_listed(kind, namespace):
         return cluster.unread_object(*address) is None
     # An object cannot exist if the real cluster lacks its namespace.

@@ -136,6 +136,7 @@ def role_of_write(write: Write, cluster: Snapshot) -> KindRole:
     kind = str(document.get("kind"))
     resource = OtherResource.of(version, kind, document, Source(""), named.namespace)
     if resource and (limits := resource.replica_range):  # an autoscaler, such as a ScaledObject
+        # If its limits are in force already, the write changes nothing for pods.
         return KindRole.OTHER if _is_in_force(limits, cluster) else role
     has_known_purpose = purpose_of(named.group, kind) is not None
     seems_to_make_pods = makes_pods(named.group, kind, document.get("spec"))

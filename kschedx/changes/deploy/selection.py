@@ -100,7 +100,7 @@ def parse_selection(
     label_selector = call.text("selector")
     field_selector = call.text("field-selector")
     selects_many = bool(label_selector or field_selector or call.is_set("all"))
-    if bool(words) == bool(manifests):
+    if bool(words) == bool(manifests):  # both are given, or neither
         raise NoObjectError(f"{call.name} needs either objects or files with -f")
     objects = tuple(manifests or _parse_objects(words))
     if selects_many and any(named.name for named in objects):

@@ -103,7 +103,7 @@ class ScriptRun(Scenario):
     def followed_by_deletion(self, pod: Pod) -> Self:
         """Return the script with commands that delete a pod, once everything has settled."""
         line = self.step.script.commands[-1].line
-        selection = Selection((RequestedObject.of(pod),), "")
+        selection = Selection((RequestedObject.of(pod),), namespace="")
         wait = Sleep(line=line, verb="sleep", seconds=_SETTLING_SECONDS)
         deletion = DeleteObjects(line=line, verb="delete", selection=selection, waits=False)
         return self.with_step(afterwards=(*self.step.afterwards, wait, deletion))
@@ -220,6 +220,7 @@ class SimulatedScript(Record, dict=True):
     @property
     def succeeds(self) -> bool:
         is_stuck = self.unfinished or any(end.is_stuck for end in self.ends)
+        # A simulation that has not `settled` was cut off before its end.
         return self.world.settled and not is_stuck
 
     @property

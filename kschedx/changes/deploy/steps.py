@@ -212,6 +212,7 @@ class RunScript(Step):
         # By default, kubectl does not wait for the pods of a deleted workload.
         if command.in_foreground or any(isinstance(item, Pod | Namespace) for item in deleted):
             awaited += (live.pod for live in writer.leaving_pods)
+        # For a deletion, a timeout of 0 means no limit, which `_wait` takes as None.
         return self._wait(end, awaited, "delete", command.timeout or None, simulation)
 
     def _drain(
@@ -228,6 +229,7 @@ class RunScript(Step):
             plan = self.amend_drain(plan)
         # kubectl returns when the old pods are gone, and does not wait for their replacements.
         drain = Drain(plan, settles=False).perform(simulation)
+        # The ending "waits" means that kubectl would wait for that node forever.
         gives_up = all(node.ending != "waits" for node in drain.drained)
         return replace(end, drain=(plan, drain), gives_up=gives_up)
 
@@ -259,7 +261,7 @@ class RunScript(Step):
             Settle(is_met).perform(simulation)
             if not is_met(world):
                 # The wait is stuck. The next command, if any, starts when the time is up.
-                limit = timeout or _progress_deadline(item, condition)
+                limit = timeout or _progress_deadline(item, condition)  # 0 means that it hangs
                 Wait(max(start + limit - world.now, 0)).perform(simulation)
                 return replace(end, awaited_in_vain=item, gives_up=bool(limit))
         # The times that pods take are only assumed, so a late success does not fail the command.

@@ -254,6 +254,7 @@ def start_obstacles(
     of the pod spec itself are listed: once pods have started, only the simulation knows which
     objects existed at that time.
     """
+    # The set of systems is empty if they are not known, as when the nodes are made up.
     nodes = () if world.snapshot.assumed_nodes else world.cluster.nodes.values()
     operating_systems = frozenset(view.node.labels.get(OS_LABEL, "") for view in nodes)
     if "" in operating_systems:  # a node without the label may run any system
@@ -264,6 +265,7 @@ def start_obstacles(
         obstacles = _obstacles_of_target(target, world.snapshot, operating_systems)
         gets_new_pods = target.change != SAME and replicas_of(target.item)
         if not (gets_new_pods and before_pods_start):
+            # An obstacle with a `need` is about another object, and not about the pod spec itself.
             obstacles = [
                 obstacle for obstacle in obstacles if obstacle.is_certain and not obstacle.need
             ]

@@ -125,7 +125,7 @@ class WriteManifests(ChangingCommand, kw_only=True):
         assert write.named is not None
         for name in secrets_made_by_operator(write):
             request.rewritten[name.parts] = ConfigContents(is_assumed=True)
-        if role is KindRole.REFERRED_TO:
+        if role is KindRole.REFERRED_TO:  # pods refer to the object, as to a ConfigMap
             address = self._address(write.named, server)
             before = contents_before(address, server.snapshot)
             if before is None and write.name in self.known_absent:
@@ -140,15 +140,15 @@ class WriteManifests(ChangingCommand, kw_only=True):
         stops_at_conflicts = (
             method.server_side and not method.forces_conflicts and self.mode == "apply"
         )
+        # `server.edited` has the objects that earlier commands, such as `kubectl patch`, changed.
         if stops_at_conflicts and tool is not KUBECTL and write.name in server.edited:
             yield f"the script's own change of {write.name} may be a conflict for {tool.name}"
         # A dry run on the real server cannot see the script's own edits, but it settles the rest.
         if write.dry_run.is_accepted:
             return
         for port in sorted(_node_ports(write.after) - _node_ports(write.before)):
-            if (
-                port not in _DEFAULT_NODE_PORTS
-            ):  # the cluster may have another range, which cannot be read
+            # This is only a doubt: the cluster may have another range, which cannot be read.
+            if port not in _DEFAULT_NODE_PORTS:
                 yield f"the nodePort {port} of {write.name} is outside the usual range"
         is_new = self.mode == "create" or not server.is_known_to_exist(*write.name.parts)
         if write.name.kind in CONFIG_KINDS and is_new:

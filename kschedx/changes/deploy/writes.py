@@ -5,7 +5,8 @@ next. For example, a deleted Namespace takes its workloads along, a new Horizont
 scales its workload, and a raised quota lets a controller retry its pods. An effect that is not
 simulated is noted in the command's `Request` as a doubt.
 
-The `World` is the state of the simulation, and a `LivePod` is a pod in it.
+The `World` is the state of the simulation, and a `LivePod` is a pod in it. In a `Write`, `old` is
+None for a creation and `new` is None for a deletion. `orphans` stands for --cascade=orphan.
 """
 
 from collections.abc import Callable
@@ -274,6 +275,7 @@ class SimulationWriter(Record):
             pod = world.admission.admit_pod(pod)
             if refusal := world.admission.refusal(world.views.of(pod), None):
                 raise RefusedError(f"the API server refuses Pod {pod.key}: {refusal.message}")
+            # A pod with a nodeName bypasses the scheduler. The None says that it has no owner.
             if pod.spec.node_name or not world.create(pod, None):
                 self.request.add_doubt(f"the creation of pod {pod.key} is not simulated")
         elif live is not None and write.new is None:

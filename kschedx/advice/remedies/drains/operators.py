@@ -37,7 +37,8 @@ def mover_step(simulated: SimulatedMaintenance, blocked: LivePod, mover: LivePod
     log = log_command(mover.pod)
     look_for = f"what it has done about {blocked.pod.name}"
     is_uncordoned = bool(_cordon_command(blocked, simulated))  # so no real drain has begun yet
-    if is_uncordoned and simulated.maintenance.replacement is None:
+    is_plain_drain = simulated.maintenance.replacement is None  # not part of a node upgrade
+    if is_uncordoned and is_plain_drain:
         action = "Run the drain: its first attempt to evict the pod tells the operator to move it"
         return ManualStep(
             action,
@@ -60,6 +61,7 @@ def unsimulated_operator_steps(simulated: SimulatedMaintenance) -> Iterator[Manu
         if not owner:
             continue
         operator = UNSIMULATED_OPERATORS.get(owner.group, UnsimulatedOperator())
+        # `instances` names the field that sets the number of instances; empty if none is known.
         if operator.instances and _has_single_pod(blocked.pod, owner, simulated):
             yield from _single_instance_steps(key, owner, operator)
         else:
@@ -134,7 +136,7 @@ def _cordon_or_inspect_step(
         ).with_check(budget_check(key))
     in_namespace = "-n", key.partition("/")[0]
     action = f"Find out why {owner} keeps its budget despite the cordon"
-    if operator.resources:
+    if operator.resources:  # the operator's resources that are known to show why a budget stays
         return no_fix_step(
             action, checks.get(operator.resources, *in_namespace, look_for=operator.look_for)
         )

@@ -4,6 +4,7 @@ One edit is often not enough: with --ignore-daemonsets, say, the drain only gets
 PodDisruptionBudget. So the search adds an edit for the pod that blocks the drain, simulates the
 drain again, and repeats that until no pod blocks it. The single remedies are in `ways.py`. A
 `Trial` is a set of edits to simulate, and the `Goal` holds the stuck drain and the fixes so far.
+A `plan` describes the drain. If `plan.replacement` is set, the drain is part of a node upgrade.
 """
 
 from collections.abc import Iterator, Sequence
@@ -147,7 +148,7 @@ class _FixBuilder(Record):
         flawless = []
         for candidate in replace(self, remedies=PREFERRED_REMEDIES).candidates():
             if goal.kind_of(candidate) >= RemedyKind.STEP_ASIDE:
-                continue
+                continue  # Lower kinds rank higher, so another remedy could outrank this fix.
             fix = goal.tested(candidate)
             is_harmless = fix.complete and not (fix.harm or any(fix.losses()))
             if is_harmless and goal.simulate(candidate).holds_in_all_orders:
@@ -202,10 +203,12 @@ class _FixBuilder(Record):
         simulated = cast("SimulatedMaintenance", self.goal.simulate(candidate).simulated_part)
         # With the edits, an upgrade may get further, and then exceed the service's time limit
         # because of long grace periods. That is no fault of the edits, so let pods stop at once.
+        # `with_quick_stops` returns such a plan only for a run in which a node has timed out.
         is_upgrade_within_time = trial.plan.replacement and not with_quick_stops(self.stuck)
         if is_upgrade_within_time and (quick_plan := with_quick_stops(simulated)):
             # The goal caches its simulations by their edits, which stay the same.
-            del self.goal.simulated_trials[trial.edits, self.goal.owner, False]
+            is_for_one_workload = False
+            del self.goal.simulated_trials[trial.edits, self.goal.owner, is_for_one_workload]
             return self._simulate(replace(trial, plan=quick_plan))
         return candidate, simulated
 

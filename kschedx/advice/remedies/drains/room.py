@@ -86,7 +86,8 @@ def prepare_room_search(
 
     def room_for(wanted: PendingPodSelector) -> RoomSearch:
         stay_cordoned = plan.nodes
-        if plan.replacement and not all(map(simulated.is_new, wanted(simulated))):
+        is_upgrade = plan.replacement is not None
+        if is_upgrade and not all(map(simulated.is_new, wanted(simulated))):
             # A pod that is Pending already can use a node whose turn in the upgrade comes later.
             stay_cordoned = (simulated.stopped_at,)
         return RoomSearch(

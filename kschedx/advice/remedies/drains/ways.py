@@ -4,6 +4,9 @@
 finishes. A `DrainTrial` is such a fix in the making. It has the edits so far, their instructions
 for the user, and the `plan` that simulates the drain with them. If `plan.replacement` is set, the
 drain is part of a node upgrade. Budgets are given as "namespace/name".
+
+An operator "writes" a budget that it maintains. It also "governs" the budget if it changes what the
+budget allows during a drain, such as by a switchover of a database.
 """
 
 from __future__ import annotations
@@ -339,7 +342,7 @@ class PodRemedies(Record):
         tried_orders = [edit.nodes for edit in self.trial.edits if isinstance(edit, OrderNodes)]
         can_reorder = plan.replacement is not None and not plan.replacement.any_order
         if not can_reorder or self.node == plan.nodes[-1]:
-            return
+            return  # no upgrade, one whose service picks the order, or the node is last already
         if self.blocked.why is not BlockReason.BUDGET:
             return
         if self.simulated.never_allows(self.blocked.budgets[0], self.blocked.pod):
@@ -374,8 +377,9 @@ class PodRemedies(Record):
         if stuck.awaited_pods:
             for_all = room_for(all_pending).find()
             for_awaited = room_for(lambda run: run.awaited_pods).find()
+            # A search that fails returns no edits, and `_with_room` skips such a result.
             if for_all and any(isinstance(edit, AddNode) for edit in for_awaited):
-                return [for_all]
+                return [for_all]  # the awaited pods need more than an uncordon
             if for_all or for_awaited:
                 return [for_all, for_awaited]
         return [room_for(lambda run: run.left_pending).find()]
@@ -479,6 +483,7 @@ class PodRemedies(Record):
         for key, managed in self._operator_budgets():
             rules = managed.rules
             budget = plan.snapshot.get(PodDisruptionBudget, key)
+            # `rules.max_unavailable` is the path of the field for how many pods may be down, or "".
             if rules.max_unavailable and budget and simulated.never_allows(key, self.blocked.pod):
                 pod_count = len(self.world.initial.covered_keys(key))
                 spec = replace(budget.spec, min_available=pod_count - 1, max_unavailable=None)

@@ -69,10 +69,10 @@ class UnusedRoom(Record):
 
         If there is neither, yield the advice to measure a workload whose peak use is unknown.
         """
-        if self.shortage.resource not in MEASURED_RESOURCES or self._succeeds_cleanly(
-            (), self.incident.pod
-        ):
+        if self.shortage.resource not in MEASURED_RESOURCES:
             return
+        if self._succeeds_cleanly(edits=(), pod=self.incident.pod):
+            return  # The workload gets its nodes without any cut.
         own_request = self._most_oversized_request(self.incident.pod)
         own_fix = None
         if own_request and self._is_allowed(own_request) and not own_request.needs_peak:
@@ -145,7 +145,9 @@ class UnusedRoom(Record):
         edit = LowerOtherRequest(Owner.of(workload), request.pod.key, request.cut)
         yield (edit,)
         limits = workload.replica_limits
-        if limits and not limits.max_unavailable and workload.metadata.controller is None:
+        must_add_pod_first = limits is not None and not limits.max_unavailable
+        # If another object controls the workload, its strategy is not the user's to change.
+        if must_add_pod_first and workload.metadata.controller is None:
             yield (_without_surge(edit, workload),)
 
     def _find_fix(self, request: _Oversized) -> Candidate | None:
@@ -265,9 +267,9 @@ class UnusedRoom(Record):
         edit = edits[0]
         snapshot = self.evidence.snapshot
         if not isinstance(edit, LowerOtherRequest) or edit.strategy:
-            return False
+            return False  # The cut is in the pod's own workload, or comes with maxSurge 0 already.
         workload = rollable_owner(edit.neighbour_pod(snapshot), snapshot)
-        milder = edit.milder_versions()
+        milder = edit.milder_versions()  # The last one is the next smaller cut.
         if not (milder and workload and workload.replica_limits) or self._is_enough((milder[-1],)):
             return False
         return self._is_enough((_without_surge(milder[-1], workload),))

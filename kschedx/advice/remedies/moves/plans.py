@@ -53,7 +53,7 @@ class MoveSolver(Record):
     def find_fixes(
         self, known: Sequence[Candidate], outcomes: OutcomeSimulator | None, review: Review
     ) -> list[Candidate]:
-        """Return a list with the best fix, or an empty list. Set `review.moves` to the result.
+        """Return a list with the best fix, or an empty list. Set `review.move_outcome` as well.
 
         A fix that moves only the pods which are to blame for the problem is preferred. `known` are
         the fixes of other kinds so far. Without `outcomes`, the fix is not simulated.
@@ -78,6 +78,8 @@ class MoveSolver(Record):
         if not nodes or Ability.FILTER_NODE not in self.scheduler.abilities:
             return None, None
         pods = [self.attempt.pod, *map(self.cluster.view, self.siblings)]
+        # The pod is "pinned" if it depends on certain nodes, and no fix with new nodes helps it:
+        # only one node could take it, or it has a required pod affinity.
         is_pinned = not has_node_fix and (len(nodes) == 1 or bool(pods[0].affinity.required))
         pinned_node = nodes[0] if is_pinned else ""
 
@@ -99,7 +101,7 @@ class MoveSolver(Record):
     def _nodes_blocked_by_pods(self) -> Iterator[str]:
         """Yield the names of the nodes that reject the pod only because of other pods."""
         if self.attempt.prefilter is not None:
-            return
+            return  # The scheduler has rejected the pod before it looked at any node.
         for group in self.attempt.grouped.alike:
             causes = group.example.causes
             # UNSCHEDULABLE means that evictions might help. Other pods may hold the devices too.
@@ -118,6 +120,7 @@ class MoveSolver(Record):
 
         The first search is for all `pods`. More follow if the first pod depends on `pinned_node`:
         for that pod alone, and then with copies of that node which can take the moved pods.
+        `pinned_node` is empty if the pod depends on no particular node.
         """
         if len(pods) <= MAX_PODS_TO_PLACE:
             yield pods, ()

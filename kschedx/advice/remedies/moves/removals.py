@@ -94,6 +94,7 @@ class Removals(Record, dict=True):
             return
         lacks = shortfall(self.rules.pod, self.node.without(conflicts))
         others = [pod for pod in self.removable if pod not in conflicts]
+        # The resource that lacks most, as a share of the node's capacity; "" if none lacks.
         scarcest = max(
             lacks, key=lambda name: lacks[name] / self.node.allocatable[name], default=""
         )

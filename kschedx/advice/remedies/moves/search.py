@@ -109,7 +109,8 @@ class MoveSearch:
         self._competitors = [pod for pod in others if pod.priority >= lowest_priority]
         self._competitors.sort(key=lambda pod: (-pod.priority, pod.key))
 
-        # `_search` resets these three.
+        # `_search` resets these three. A search is "cut short" if it may have left out sets of
+        # pods. It then ends with LIMIT (a plan may exist) instead of NONE (there is no plan).
         self._max_price = MovePrice.HARMLESS
         self._was_cut_short = False
         self._seen: set[object] = set()
@@ -164,10 +165,11 @@ class MoveSearch:
         self._max_price = max_price
         self._was_cut_short = False
         if Ability.FILTER_NODE not in self._scheduler.abilities:
-            return MovePlan(MoveOutcome.LIMIT)
+            return MovePlan(MoveOutcome.LIMIT)  # This scheduler cannot test a pod on a single node.
         with Allowance(SearchKind.MOVES):
             # Pricing pods is most of the work of a search, so the first check does without prices.
-            if len(self.waiting) > 1 and not self._may_place_all(self._start, max_moves, None):
+            has_several_pods = len(self.waiting) > 1
+            if has_several_pods and not self._may_place_all(self._start, max_moves, max_price=None):
                 return MovePlan(MoveOutcome.NONE)
             if not self._room.may_suffice(self.waiting, self._nodes_to_free(), self._can_be_moved):
                 return MovePlan(MoveOutcome.NONE)

@@ -56,7 +56,7 @@ def find_competitors(
     left out. Nobody would buy more of the larger nodes for them.
     """
     if Ability.FILTER_NODE not in scheduler.abilities:
-        return []
+        return []  # This scheduler cannot test a pod on a single node.
     own_keys = {pod.key for pod in pods}
     empty_node = node.empty_node(cluster)
     plain_copy = (
@@ -88,7 +88,7 @@ def takes_node(
     """Return whether a waiting pod fits `node` in `cluster`, and fitted no node in `before`."""
     if not may_take_node(pod, node) or scheduler.hold_verdict(pod, cluster) is not None:
         return False
-    rules = scheduler.rules_if_tried(pod, cluster)
+    rules = scheduler.rules_if_tried(pod, cluster)  # None if no node is even tried for the pod
     return rules is not None and rules.fits(node) and not fits_now(pod, before, scheduler)
 
 

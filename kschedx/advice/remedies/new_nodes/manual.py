@@ -77,6 +77,7 @@ def larger_machine_steps(evidence: Evidence) -> Iterator[ManualStep]:
     It applies if the pod lacks nothing but cpu or memory.
     """
     shortage = evidence.shortage
+    # `shortage.others` are nodes that the pod may use, but that reject it for another reason.
     if shortage is None or shortage.others or not is_one_computer(evidence.cluster):
         return
     if {CPU, MEMORY}.issuperset(shortage.resources):
@@ -113,6 +114,8 @@ def node_group_steps(evidence: Evidence, proposer: Proposer) -> Iterator[ManualS
     elif creator := _awaited_group_creator(evidence, proposer):
         yield advise_waiting(f"Wait a few minutes, as {creator} may create a node group for it")
     elif scale_up.event is None:
+        # The autoscaler has reported nothing about the pod, so only its replay is known.
+        # `unsuitable_pool` is the pod's NodePool, if the nodes that it makes do not suit the pod.
         # A copy of any node will do, to ask whether new nodes suit the diagnosis at all.
         any_new_node = tuple(map(AddNode.of, islice(evidence.cluster.nodes.values(), 1)))
         if not has_tested_fix and scale_up.unsuitable_pool and proposer.allows(any_new_node):
@@ -153,6 +156,8 @@ def _awaited_group_creator(evidence: Evidence, proposer: Proposer) -> str:
     is_new_shortage = (
         evidence.shortage is not None and (evidence.waited_seconds or 0) <= RETRY_SECONDS
     )
+    # `undecided` means that it is not known whether the autoscaler adds a node. Waiting is advised
+    # only if the diagnosis has no edit to offer.
     if not (is_new_shortage and scale_up and scale_up.undecided) or any(proposer.edits(evidence)):
         return ""
     return group_creator([view.node for view in evidence.cluster.nodes.values()])
@@ -384,7 +389,7 @@ def more_addresses_step(node: NodeView, evidence: Evidence) -> ManualStep:
         result="each node takes more pods",
         remedy=RemedyKind.NEW_POOL,
     )
-    if new_slots <= slots:
+    if new_slots <= slots:  # The node has as many slots as a default address range allows.
         return step.with_check(checks.node_pods(node.name, "pods that can go"))
     return with_new_pool(
         step, replace(AddNode.of(node), larger_resources=((PODS, new_slots),)), evidence

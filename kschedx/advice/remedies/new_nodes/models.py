@@ -152,6 +152,7 @@ def node_copy_edits(pod: PodView, target_pools: TargetPools) -> Iterator[AddNode
         key=lambda edit: (new_node_sort_key(edit, target_pools), edit.cpu_milli, edit.memory_bytes)
     )
 
+    # `max_copies_of` is 0 if the pod is too large for the node.
     large_enough = [edit for edit in copies if cluster.nodes[edit.copied_node].max_copies_of(pod)]
     preferred = (large_enough or copies)[:_MAX_SIZES]
     # The largest sizes are tried too, since the preferred ones may all be too small.

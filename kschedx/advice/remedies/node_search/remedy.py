@@ -52,7 +52,10 @@ def can_search_edits(incident: Incident) -> bool:
 
 
 def is_fix_needless(incident: Incident) -> bool:
-    """Return whether nobody would read a fix, because the pod is about to get a node anyway."""
+    """Return whether nobody would read a fix, because the pod is about to get a node anyway.
+
+    If it gets an existing node, a user who wants details is still shown the fixes.
+    """
     gets_new_node = incident.evidence is not None and incident.evidence.gets_new_node
     return incident.waiting_is_enough and (gets_new_node or not incident.wants_details)
 
@@ -94,7 +97,7 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
         hints = hints_for(incident, investigation)
         cluster = incident.cluster_with_all_pods
         yield from solve_pod(evidence.attempt, cluster, incident.scheduler, hints, incident.review)
-    elif evidence.placement is not None:
+    elif evidence.placement is not None:  # The pod has a node, but does not start.
         for edits in edits_of_diagnosis(investigation):
             if _can_be_simulated(edits, evidence.pod):
                 incident.review.replays += 1

@@ -3,7 +3,8 @@
 Each set is tested twice. A replay runs the scheduler once for the edited pod, which is cheap. If
 the pod gets a node, a simulation then shows how far its whole workload gets, and at what cost to
 others. Siblings are the other Pending pods of the same controller. The card is the short answer,
-which shows only the best few fixes.
+which shows only the best few fixes. A fix is `complete` if it solves the whole problem, and
+"partial" if it is shown to fall short. A "repair" corrects the diagnosed cause, such as a typo.
 """
 
 from __future__ import annotations
@@ -269,6 +270,7 @@ class _PodSolver(Solver[Trial]):
         if fix is None and is_repair:
             fix = self._repair_with_second_step(edits)
         if fix is None and is_of_diagnosis and edits[0].code == CorrectValue.code:
+            # A wrong value is worth correcting even if the pod then still gets no node.
             fix = self._repair_with_new_nodes(edits) or self._correction_without_node(edits)
         elif fix is None:
             return None
@@ -306,6 +308,7 @@ class _PodSolver(Solver[Trial]):
         """Return a correction that is right, although the replay then places no pod."""
         pod, cluster = apply_all(edits, self.pod, self.cluster)
         attempt = self.scheduler.attempt(cluster.view(pod), cluster)
+        # A held pod is not tried at all. The outcomes above NOT_CHECKED are the definite failures.
         is_surely_rejected = attempt.held is None and attempt.outcome > NOT_CHECKED
         if is_surely_rejected:
             return self._simulate(Candidate(edits, may_fall_short=True))
@@ -358,6 +361,7 @@ class _PodSolver(Solver[Trial]):
             without_surge = self._simulate(replace(fix, edits=(*fix.edits, strategy)))
             if without_surge.complete:
                 simulated = without_surge
+        # A partial fix counts only if it gets at least one pod a node.
         helps = not simulated.is_partial or (simulated.outcome and simulated.outcome.best.placed)
         return simulated if helps else None
 

@@ -124,7 +124,8 @@ def _common_taints(cluster: ClusterView, nodes: tuple[str, ...]) -> set[Taint]:
 
 def _is_permanent(cause: Cause) -> bool:
     """Return whether a cause rules the node out, however long the pod waits."""
-    if cause.outcome <= NOT_CHECKED or _is_temporary(cause):
+    is_definite_failure = cause.outcome > NOT_CHECKED  # lower outcomes are passed or unknown
+    if not is_definite_failure or _is_temporary(cause):
         return False
     return isinstance(cause, _PLACEMENT_CAUSES) or _lacks_hardware(cause)
 

@@ -227,6 +227,7 @@ class AdmissionSolver:
         # Kueue does not even try a Workload that waits behind the head of its queue.
         if evidence.verdict.obstacle is QueueObstacle.BEHIND_HEAD:
             return
+        # No amount helps if the queue has no quota at all for a resource, or if none is too low.
         if evidence.uncovered_requests or not evidence.shortfalls:
             return
         shortfall = evidence.shortfalls[0]

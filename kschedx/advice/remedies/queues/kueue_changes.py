@@ -152,6 +152,7 @@ def propose_repairs(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
         yield from _label_namespace(evidence)
     yield from _remove_missing_flavors(evidence)
     groups = queue.spec.resource_groups
+    # A request is uncovered if the ClusterQueue does not list its resource at all.
     if evidence.uncovered_requests and groups and groups[0].flavors:
         yield _cover_resources(evidence, len(groups[0].flavors))
 

@@ -3,7 +3,8 @@
 The job can use another LocalQueue, run fewer pods at once, or accept the nodes of another
 ResourceFlavor. Each proposal has the job's Workloads as they would then be, so that the search in
 `kueue.py` can test it. `AdmissionEvidence` is what is known about the Workload and its queues, and
-a pod set is a group of equal pods in a Workload.
+a pod set is a group of equal pods in a Workload. `evidence.queued` is the job, and its
+`integration` says how Kueue treats that kind of job. `evidence.siblings` are its waiting Workloads.
 """
 
 from collections.abc import Iterator, Sequence
@@ -107,9 +108,10 @@ def _queue_command(evidence: AdmissionEvidence, queue_name: str) -> str:
         selection = ("-l", f"{GROUP_LABEL}={pod_group}") if pod_group else (gated_pod.name,)
         return kubectl("label", "pods", *selection, *label_arguments)
     elif owner.kind == "Workload":
-        return patch_change(
-            "", "", evidence.workload, {"queueName": queue_name}
-        ).instructions.command
+        # Only the command is needed, so the step gets no code and no message.
+        patch = {"queueName": queue_name}
+        change = patch_change(code="", message="", item=evidence.workload, patch=patch)
+        return change.instructions.command
     # A custom resource is named with its API group, unless its kind already includes that.
     api_group = queued.api_version.rpartition("/")[0]
     needs_group = "." in api_group and "." not in owner.kind
@@ -121,6 +123,7 @@ def propose_fewer_pods(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
     """Yield the change that runs one pod at a time. The search raises that as far as it can."""
     pod_set = evidence.stuck_pod_set
     shortfalls = evidence.shortfalls
+    # A shortfall is a resource with too little free quota. Fewer pods help only if some is free.
     has_some_quota = shortfalls and all(
         missing_amount(shortfall) < shortfall.request for shortfall in shortfalls
     )

@@ -146,7 +146,7 @@ def _steps_for_inactive_queue(evidence: AdmissionEvidence) -> Iterator[ManualSte
             action = f"Find out why admission check {inactivity.names[0]} is not active"
             command = "describe", "admissioncheck", inactivity.names[0]
             yield _kubectl_step(action, *command, look_for="the condition Active")
-        elif inactivity.names:
+        elif inactivity.names:  # the flavors or admission checks that do not exist
             is_flavor = inactivity.reason == "FlavorNotFound"
             kind = "ResourceFlavor" if is_flavor else "AdmissionCheck"
             result = "the queue becomes active"
@@ -291,6 +291,7 @@ def check_controller() -> ManualStep:
 
 def describe_workload(evidence: AdmissionEvidence) -> ManualStep:
     """Return the advice to read the status of the Workload."""
+    # A Workload without a uid is not in the cluster, so the command cannot name it.
     name = (evidence.workload.name,) if evidence.workload.metadata.uid else ()
     command = "describe", "workloads.kueue.x-k8s.io", *name, "-n", evidence.namespace
     return _kubectl_step(

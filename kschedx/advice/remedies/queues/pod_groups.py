@@ -3,6 +3,7 @@
 A fix may change the group, its queue, the nodes or other groups, such as "raise the queue's
 capability" or "lower minMember". Each fix is tested by replaying a session: one round of the
 scheduler's decisions about all queues and groups. A `Batch` is the result of a session.
+A group's `members` are its pods, and a member's `traces` have the result of each node for it.
 """
 
 from collections.abc import Iterable, Iterator
@@ -166,7 +167,7 @@ class GroupSolver(Solver[Trial]):
             case QueueFull(shortages=shortages):
                 # This shortage is about the whole group. Those below are about one pod.
                 return _raise_queue_amounts(RaiseCapability, queue, shortages, 1)
-            case QueueShareExceeded(shortages=shortages, at_most=True):
+            case QueueShareExceeded(shortages=shortages, at_most=True):  # capped by its capability
                 return _raise_queue_amounts(RaiseCapability, queue, shortages, waiting)
             case QueueShareExceeded(shortages=shortages) if queue.spec.deserved:
                 return _raise_queue_amounts(RaiseDeserved, queue, shortages, waiting)
@@ -206,6 +207,7 @@ class GroupSolver(Solver[Trial]):
                     isinstance(cause, PodAntiAffinityConflict | RepelledByPod)
                     for cause in trace.causes
                 )
+                # `short_by` is None for a cause without an amount, such as a taint.
                 if amounts and (is_anti_affinity or None not in amounts):
                     shortfall_by_node.setdefault(name, sum(amount or 0 for amount in amounts))
         if not shortfall_by_node:

@@ -6,7 +6,9 @@ generators here yield. The caller simulates each part before it asks for the nex
 depend on whether it has failed.
 
 Only a live cluster shows a release as Helm has stored it. With a snapshot, the release is inferred
-from annotations, and whatever stays unknown is reported as a `Doubt`.
+from annotations, and whatever stays unknown is reported as a `Doubt`. A revision's `content`
+(its manifests) is then None, and `history.is_complete` is False. `base` is the revision that a
+command replaces, or None for an install.
 
 Upstream: Helm pkg/action install.go, upgrade.go, rollback.go, uninstall.go and hooks.go (v4.2.0).
 
@@ -141,9 +143,9 @@ class _Action(Record, dict=True):
         )
         if history.revisions and not can_reuse_name:
             raise RefusedError(f"{self.release} exists already", "use helm upgrade --install")
-        new = yield from self._render(None)
+        new = yield from self._render(base=None)
         yield from self._ensure_namespace()
-        succeeds = yield from self._deploy("install", new, None)
+        succeeds = yield from self._deploy("install", new, base=None)
         if not succeeds and self._undoes_failure:
             yield self.report(notes=["Helm then uninstalls the release"])
             yield from self.uninstall()
@@ -406,7 +408,7 @@ class _Action(Record, dict=True):
         if base is None and history.revisions:  # an earlier install has failed, or was removed
             return []
         if base is not None and (base.content is None or history.status != DEPLOYED):
-            return []
+            return []  # the old objects are unknown, or a failed revision may have left some
         installed = base.content.objects if base and base.content else {}
         server = self.progress.server()
         absent = []

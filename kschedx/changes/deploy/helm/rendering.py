@@ -227,7 +227,7 @@ class ChartRenderer(Record, dict=True):
     def _parse_own_values(self, release: ReleaseName, server: Release) -> dict[str, Any]:
         """Return the command's own values, as Helm parses them."""
         if release not in self._own_values:
-            build = _with_values(self._build(release, 1, server), self._stated_values, None)
+            build = _with_values(self._build(release, 1, server), self._stated_values, base=None)
             offline = replace(build, cluster_options=())
             downloads = self.workstation.downloads
             self._own_values[release] = values_as_parsed_by_helm(
@@ -259,7 +259,8 @@ class ChartRenderer(Record, dict=True):
         `given` returns the user's values, and `looks_up` says whether the chart calls `lookup`. If
         helm fails, the real command is refused too, unless the reason may be a wrong `lookup`.
         """
-        # Without a cluster, `lookup` finds nothing. In a real upgrade, it may find something.
+        # `cluster_options` is empty unless helm may ask the live cluster. Without that, `lookup`
+        # finds nothing, although it may find something in a real upgrade.
         lookup_is_blind = looks_up and not build.cluster_options and base is not None
         try:
             items = build.with_files().render(self.workstation.downloads)

@@ -143,10 +143,10 @@ class Upgrade(Record, dict=True):
         manifest = self.manifests()[name]
         current = value_in(manifest, address)
         wanted = value_in(goal, address)
-        is_scalar = list(scalar_addresses(current)) == [()]
+        is_scalar = list(scalar_addresses(current)) == [()]  # the address () is the value itself
         if is_scalar:
             sources = [self.given_values]
-            if wanted is not ABSENT:
+            if wanted is not ABSENT:  # to remove a field, only the user's own values are tried
                 sources.append(self.values)
             for values in sources:
                 for key in self._keys_with_value(values, current, address):

@@ -52,6 +52,7 @@ class CreateFrom(WriteManifests, kw_only=True):
     mode: str = "create"
 
     def _send_object(self, named: RequestedObject, server: ScriptServer, request: Request) -> None:
+        # `named.type` is None for a kind that snapshots do not hold.
         if not (isinstance(named.kind, Kind) and named.type):
             raise UndecidedError(f"no {named.kind.name} was read", DoubtCode.NOT_READ)
         for item in self._find(named, named.kind, server):

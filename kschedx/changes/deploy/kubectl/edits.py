@@ -42,7 +42,7 @@ Edit = Callable[[Value, Object, Server], Any]
 
 It gets a copy of the object as such values, which it may change, the typed object, and the API
 server. It raises RefusedError if kubectl would fail, and UndecidedError if the input lacks what it
-needs.
+needs. `server.is_whole(item)` says whether the input has all fields of the object.
 """
 ParsedEdit = tuple[Edit, Sequence[str]]
 """A parsed command: its edit, and the arguments that name the objects to edit."""
@@ -382,11 +382,10 @@ def undo(call: KubectlCall) -> ParsedEdit:
     requested = call.number("to-revision", 0)
 
     def edit(document: Value, item: Object, server: Server) -> Any:
-        templates = server.revisions.templates_by_revision(
-            _require_rollout_support(item, call.verb)
-        )  # by revision number
-        previous = max(sorted(templates)[:-1], default=-1)
-        number = requested or previous
+        workload = _require_rollout_support(item, call.verb)
+        templates = server.revisions.templates_by_revision(workload)
+        previous = max(sorted(templates)[:-1], default=-1)  # -1 if there is no earlier revision
+        number = requested or previous  # to kubectl, 0 means the previous revision
         # The input may lack all revisions, or have the wanted one without its pod spec.
         if not templates or not value_at(templates.get(number, document), "spec"):
             raise UndecidedError(

@@ -37,9 +37,8 @@ def generate_object(call: KubectlCall) -> RequestedObject:
 
     Raises UsageError.
     """
-    if (
-        call.verb not in STRICTLY_PARSED_VERBS
-    ):  # such as `create secret`, of whose flags only some are read
+    # Of a verb that is not parsed strictly, such as `create secret`, only some flags are read.
+    if call.verb not in STRICTLY_PARSED_VERBS:
         return _partial_object(call)
     if call.verb == "create service":
         return _service(call)

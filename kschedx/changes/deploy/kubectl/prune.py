@@ -142,8 +142,8 @@ def _was_applied(named: RequestedObject, item: Object, server: ScriptServer) -> 
     # No last manifest is known. That settles the question, unless the input may have omitted it.
     if known.is_whole or item.metadata.controller or not server.initial.may_lack_fields:
         return False
-    if isinstance(
-        stored, APPLIED_WORKLOADS + OTHER_APPLIED_KINDS
-    ):  # a saved snapshot records how these were applied
+    # For these kinds, a saved snapshot records how they were applied. `server_side` is False for a
+    # client-side apply, and None if that is not known.
+    if isinstance(stored, APPLIED_WORKLOADS + OTHER_APPLIED_KINDS):
         return owners.server_side is False and not owners.with_defaults
     return None

@@ -69,9 +69,9 @@ class Query(Record):
         namespace = self.selection.namespace_of(named, default_namespace)
         is_in_one_namespace = kind.namespaced and not self.selection.all_namespaces
         exists = kind.key(named.name, namespace) in snapshot.all(kind.type)
-        if not (
-            exists or _has_all_objects(snapshot, kind, namespace if is_in_one_namespace else None)
-        ):
+        searched_namespace = namespace if is_in_one_namespace else None
+        # A list, or the absence of a named object, is only certain if all objects were read.
+        if not (exists or _has_all_objects(snapshot, kind, searched_namespace)):
             hint = "add them to the input, or write out the names"
             raise UnreadableError(f"the {kind.plural} for kubectl get were not all read", hint)
         # An input such as the pasted output of kubectl shows only some fields of its objects.
@@ -104,7 +104,7 @@ def parse_query(arguments: Sequence[str]) -> Query:
     kinds = [_require_simulated_kind(named) for named in selection.named]
     output_format, _, template = call.text("output").partition("=")
     if output_format == "name":
-        return Query(selection, None)
+        return Query(selection, path=None)
     if output_format != "jsonpath":
         hint = "use -o name or -o jsonpath='{.items[*].metadata.name}'"
         raise UnreadableError("kschedx cannot pass on this output of kubectl get", hint)

@@ -191,7 +191,7 @@ class _Reader(Record):
                 without_effect="it is a dry run",
                 command=command,
             )
-        if dry_run not in ("none", "false"):
+        if dry_run not in ("none", "false"):  # a client-side dry run, which sends nothing
             return Command(**self._common_fields, without_effect="it is a dry run")
         if verb == "rollout status" and not self.call.is_set("watch", default=True):
             return Command(**self._common_fields, without_effect=ONLY_READS)
@@ -270,7 +270,7 @@ class _Reader(Record):
     def _patch(self) -> Command:
         text = self.call.text("patch")
         path = self.call.text("patch-file")
-        if bool(text) == bool(path):
+        if bool(text) == bool(path):  # both are given, or neither
             raise UnreadableError("kubectl patch needs either -p or --patch-file")
         if text:
             bodies = (document.value for document in _parse_yaml(text, "the patch"))
@@ -294,7 +294,7 @@ class _Reader(Record):
         if any(call.text(flag) == "true" for flag in ("follow", "watch", "watch-only")):
             request = Request(interruption="it never ends", never_ends=True)
             return KnownResult(**fields, request=request)
-        selection = Selection((), "")
+        selection = Selection(named=(), namespace="")
         # The value of a flag that kschedx does not know could be mistaken for an object's name.
         if call.verb in ("describe", "get") and "unknown" not in call.flags:
             with suppress(KschedxError):

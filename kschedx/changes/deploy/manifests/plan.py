@@ -120,7 +120,7 @@ class ApplyPlan(Record, dict=True):
     release_owners: FieldOwners = field(default_factory=FieldOwners)
     """The tool that last applied these workloads, and whether it used server-side apply."""
     resource_changes: tuple[ResourceChange, ...] = ()
-    """The changes of operators' custom resources. Their workloads are among `find_targets`."""
+    """The changes of operators' custom resources. Their workloads are among `targets`."""
     base: Manifests | None = None
     """The manifests that were applied last, if they are known."""
     unchecked: UncheckedInput = UncheckedInput()
@@ -269,7 +269,7 @@ class ApplyPlan(Record, dict=True):
         names = []
         for target in self.targets:
             if not isinstance(target.before, Scalable) or target.scaling is not None:
-                continue
+                continue  # it is new, cannot be scaled, or has a known autoscaler
             if 0 < replicas_of(target.item) < target.before.replicas:
                 names.append(str(target.shown_name))
         if names and not self.before.read(HorizontalPodAutoscaler):
@@ -284,6 +284,7 @@ class ApplyPlan(Record, dict=True):
 
         The set is empty if the input does not show the cluster's namespaces.
         """
+        # With `assumed_nodes`, the whole cluster is made up, as for `check --no-cluster`.
         if not self.before.read(Namespace) or self.before.assumed_nodes:
             return set()
         known = (*self.before.all(Namespace), *self.manifests.written.all(Namespace))

@@ -4,6 +4,10 @@ The result is an `ApplyPlan`. Most of the work is about pruning: an object that 
 and that the new manifests lack, is deleted by Helm, may be deleted by Argo CD or Flux, and can be
 protected by an annotation. What was applied last is known from the "base", the old manifests that
 the user gives with --base, or else from the annotations of a Helm release in the cluster.
+
+A tool that `keeps_releases`, such as Helm, records what it has applied. `change.prune` and
+`change.server_side` are None if the user has not said whether the apply does so.
+`removes_if_owner_unknown` is the `assume_removal` of `plan_apply`.
 """
 
 from __future__ import annotations
@@ -266,6 +270,7 @@ def _delayed_deletions(items: Sequence[Object], plan: ApplyPlan) -> Sequence[Obj
     The tool deletes `items` only once all other objects are healthy. So new pods cannot use the
     room of the workloads among them. If that may matter, only claims and namespaces are deleted.
     """
+    # Room does not matter if the nodes are made up (`assumed_nodes`), as for `check --no-cluster`.
     holds_room = not plan.before.assumed_nodes and any(
         isinstance(item, APPLIED_WORKLOADS) for item in items
     )

@@ -176,8 +176,8 @@ class Scalers(Record, dict=True):
         if before is None or templates_of(before) != templates_of(item):
             lowest = max(lowest, 1)  # pods of a new template must be able to start
         elif not now and not applied and not limits.source:
-            # The limits are those of an HPA in the cluster. KEDA never gives its HPA a minimum
-            # of 0, even if it scales the workload to 0.
+            # Limits without a `source` file are those of an HPA in the cluster. KEDA never gives
+            # its HPA a minimum of 0, even if it scales the workload to 0.
             lowest = 0
         highest = max(limits.maximum, limits.minimum) if limits.scales_out else limits.minimum
         final = min(max(now, applied, lowest), highest)
