@@ -217,7 +217,7 @@ REMOVALS = {
     "destroys": {f"{NODE_SEARCH}.DESTROYS": None},
     "left-to-moves": {f"{NODE_SEARCH}.LEFT_TO_MOVES": None},
     "only-moves-a-pod": {f"{IDLE_SEARCH}.UnusedRoom._only_moves_a_pod": lambda *_: False},
-    "too-costly": {f"{NODE_SEARCH}.MAX_NODES": 1000},
+    "too-costly": {f"{NODE_SEARCH}.MAX_NODES_FOR_SAMPLING": 1000},
     "does-not-help": {f"{SEARCH}._replayed": _accept_every_trial},
     "other-order": {"kschedx.advice.pipeline.order_and_fill_card": _cut_without_other_orders},
     "no-better": {

@@ -146,7 +146,7 @@ def test_node_for_a_drain_does_not_wait_for_the_autoscaler():
 
     report = simulate_drain(cluster(pool("ab"), db), ["n1"], choice(), DrainPlan())
 
-    assert [edit.by_minimum for edit in report.fixes[0].edits] == [True]
+    assert [edit.needs_higher_minimum for edit in report.fixes[0].edits] == [True]
 
 
 def test_stuck_rollout_names_the_outage_and_fixes_both() -> None:

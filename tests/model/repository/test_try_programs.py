@@ -163,7 +163,7 @@ def test_the_owner_is_read_from_the_error_of_helm():
     content = SimpleNamespace(objects={ObjectName("ClusterRole", "", "agent"): named})
     new = SimpleNamespace(release=ReleaseName("default", "agent"), content=content, has_crds=False)
     server = SimpleNamespace(snapshot=Snapshot(), may_have_written=lambda _: False)
-    helm = SimpleNamespace(cluster_options=(), objection_to=lambda *_: error)
+    helm = SimpleNamespace(cluster_options=(), dry_run_error=lambda *_: error)
 
     with pytest.raises(RefusedError, match="but of release logs/agent") as raised:
         require_creatable(new, None, server, helm)

@@ -123,7 +123,7 @@ NOT_KEPT = {
     ),
     "PodRules.labels[]": "likewise",
     "OperatorAdditions.labels": "the fields of sets of pods",
-    "Additions.labels[][]": "for the pods that `check` derives",
+    "OperatorAdditions.labels[][]": "for the pods that `check` derives",
     "OperatorAdditions.more_labels": "the path of a field",
     "SCALERS_BY_LABEL[]": "texts for messages",
     "Cloud.node_sources": "names of clusters and regions, for which a command has placeholders",
