@@ -318,12 +318,16 @@ class _Search(Record, dict=True):
     def _find_highest(self, high: int, *, may_evict: bool) -> int:
         """Return the highest value below `high` that works; 0 if none does.
 
-        A value works if its rollout completes and, unless `may_evict`, evicts no other pods.
+        A value works if its rollout completes and, unless `may_evict`, evicts no other pods. The
+        search bisects with `seems_to_work`, which mostly needs only a cheap probe (one order of
+        events). It then confirms the result with `works`, which needs a report (all orders).
         """
 
         def seems_to_work(steps: int) -> bool:
+            if steps in self._reports:
+                return works_in_report(steps)
             # The maximum and the value after it need a report anyway, so a guess gets no probe.
-            if steps in self._reports or (steps not in self._probes and steps in self._guesses()):
+            if steps not in self._probes and steps in self._guesses():
                 return works_in_report(steps)
             probe = self._probe(steps)
             return probe.completes and (may_evict or not probe.evicts)
@@ -337,7 +341,7 @@ class _Search(Record, dict=True):
         def works(steps: int) -> bool:
             return seems_to_work(steps) and works_in_report(steps)
 
-        # The probes so far narrow the range.
+        # Narrow the range to the lowest probed value that fails, and the highest one below that.
         high = min([high, *(steps for steps in self._probes if not seems_to_work(steps))])
         low = max([0, *(steps for steps in self._probes if steps < high)])
         # Without evictions, first try the top of the range: the highest value that may still work.
@@ -352,6 +356,7 @@ class _Search(Record, dict=True):
     def report(self) -> MaximumReport:
         """Search for both maximums, and return the answer."""
         upper_bound = self._find_upper_bound()
+        # Both are in steps: the highest value that completes, and the highest that evicts no pod.
         completing = self._find_highest(upper_bound, may_evict=True)
         harmless = self._find_highest(completing + 1, may_evict=False)
 
@@ -380,6 +385,7 @@ class _Search(Record, dict=True):
             assessment = Assessment.of(
                 assessment.risks, (*assessment.doubts, *failing.assessment.doubts)
             )
+        # The answer is "stuck" only if even one step is known to fail.
         outcome = change_outcome(assessment) if best or is_next_unknown else ChangeOutcome.STUCK
         rows = (
             *self._rows(harmless_limit, completing_limit, failing, completing),

@@ -101,9 +101,9 @@ def upgrade_plan(
 
 
 def _node_count(amount: int | str, nodes: Sequence[str]) -> int:
-    """Convert `amount`, such as "2" or "10%", into a number of nodes.
+    """Convert `amount`, an integer such as 2 or a percentage such as "10%", into a node count.
 
-    A percentage is taken of `nodes` and rounded up.
+    A string is always a percentage. It is taken of `nodes` and rounded up.
     """
     if isinstance(amount, int):
         return amount

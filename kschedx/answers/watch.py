@@ -123,10 +123,12 @@ def _summarize_pod(replay: Replay, pod: Pod, add_node: _AddNodeFunction) -> Pend
 def _merge_entries(entry: PendingWorkload, pod_entry: PendingWorkload) -> PendingWorkload:
     """Return a workload's entry with the entry for one more of its pods added."""
     # Prefer to show the reason of a pod that preemption does not help.
-    is_worse = entry.preemption_helps == entry.pods and not pod_entry.preemption_helps
+    # `preemption_helps` counts the pods that it helps, and is None if that is unknown.
+    helps_all_so_far = entry.preemption_helps == entry.pods
+    is_first_not_helped = helps_all_so_far and not pod_entry.preemption_helps
     return replace(
         entry,
-        reason=pod_entry.reason if is_worse else entry.reason,
+        reason=pod_entry.reason if is_first_not_helped else entry.reason,
         pods=entry.pods + pod_entry.pods,
         preemption_helps=_add_if_known(entry.preemption_helps, pod_entry.preemption_helps),
         new_node_helps=_add_if_known(entry.new_node_helps, pod_entry.new_node_helps),
@@ -145,13 +147,18 @@ def _main_cause_code(evidence: Evidence, diagnosis: Diagnosis, obstacles: Obstac
     if obstacles.blockers and evidence.situation in FITS_NO_NODE:
         # The first blocker may be about nodes that the pod is not meant for. Use it only if it is
         # among the causes that the diagnosis is about, and else take the most common of those.
+        # The folder of the diagnosis's class, such as "capacity", tells which causes those are.
         diagnosis_folder = type(diagnosis).__module__.split(".")[-2]
         stages = _STAGES_BY_FOLDER.get(diagnosis_folder, ())
         node_groups = [group for group in evidence.funnel.remaining_groups if group.stage in stages]
         node_groups.sort(key=lambda group: -len(group.nodes))
-        codes = [group.cause.code for group in node_groups]
-        first_code = obstacles.blockers[0].cause.code
-        return first_code if first_code in codes or not codes else codes[0]
+        explained_codes = [group.cause.code for group in node_groups]
+        first_blocker_code = obstacles.blockers[0].cause.code
+        return (
+            first_blocker_code
+            if first_blocker_code in explained_codes or not explained_codes
+            else explained_codes[0]
+        )
     # These two situations do not say why the pod is still Pending.
     is_vague = evidence.situation in (Situation.ALREADY_PLACED, Situation.FITS_NOW)
     return diagnosis.code if is_vague else evidence.situation

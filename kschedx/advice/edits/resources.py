@@ -113,7 +113,14 @@ class LowerAmount(Edit):
 
 
 class LowerRequest(LowerAmount, PodEdit):
-    """An edit that lowers one container's request for one resource, and a limit that equals it."""
+    """An edit that lowers one container's request for one resource, and a limit that equals it.
+
+    Four fields tell why the lower amount is acceptable. If none is set, the app may need more.
+
+    - `corrects_unit` and `replaces_default`: nobody chose the higher amount, so it is a mistake.
+    - `corrects_unit` and `precedent`: the right amount is known, so no other amount is tried.
+    - `is_unused`: the metrics show that the lower amount is enough.
+    """
 
     code: ClassVar[str] = "lower-request"
     container: str
@@ -131,8 +138,8 @@ class LowerRequest(LowerAmount, PodEdit):
     keeps_limit: bool = False
     """Whether a limit that equals the request stays as it is.
 
-    This is set for the pods of operators, because only patches of requests were compared with what
-    real operators do.
+    This is set for the pods of operators, because kschedx's model of an operator is verified only
+    for a change of requests, and not of limits.
     """
     is_unused: bool = False
     """Whether the measured usage of the workload's pods shows that they need no more."""

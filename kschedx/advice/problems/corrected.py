@@ -49,6 +49,7 @@ class CorrectedProblem(AdviceProblem):
         that part is no mistake.
         """
         corrected = self.corrected or CorrectionResult()
+        # Remember them for `_is_correction`. The record is frozen, so its list is filled in place.
         self._corrections[:] = corrected.mistake_fixes
         yield from corrected.mistake_fixes
 
@@ -59,7 +60,8 @@ class CorrectedProblem(AdviceProblem):
             yield replace(candidate, keeps_purpose=provides_keys and corrected.may_be_meant)
             has_whole_fix |= _is_whole_fix(candidate, review)
 
-        # `take_back` is costly, because it simulates the whole change again.
+        # `take_back` tries the change without the blamed parts. That simulates it all again, so it
+        # is done only if no fix above is enough, or if those parts get another command stuck.
         needs_last_resort = not corrected.mistake_fixes and (
             corrected.blocks_other_command or not has_whole_fix
         )
@@ -107,12 +109,13 @@ def _describe_workaround(candidate: Candidate) -> Fix:
         return Fix.of(candidate)
     from kschedx.advice.wording.outcome_rows import recreation_rows  # rarely needed
 
+    # For a workaround, to fall short means that it gets only one of the refused objects accepted.
     if candidate.may_fall_short and (outcome is None or outcome.reaches_goal):
         rows = [
             not_simulated_row("that object is accepted"),
             Row(Label.NOTE, "another is still refused"),
         ]
-    elif outcome and candidate.context:
+    elif outcome and candidate.context:  # it was simulated, so show what happens to the pods
         rows = list(recreation_rows(outcome, candidate.context, is_pod=step.is_for_pod))
     else:
         doubt = Row(Label.UNSURE, "whether the pods then become Ready")

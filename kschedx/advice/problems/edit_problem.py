@@ -26,10 +26,15 @@ class EditProblem(AdviceProblem):
         raise NotImplementedError
 
     def simulate(self, candidate: Candidate) -> Candidate:
-        """Return the candidate with the user's steps, and with its costs, such as a restart."""
+        """Return the candidate with the user's steps, and with its costs, such as a restart.
+
+        `advise` calls this to add whatever `propose` has left out. Here, that is only steps and
+        costs.
+        """
         return with_price(candidate, self.wording)
 
     def word(self, candidate: Candidate) -> Fix:
+        """Put the candidate into words, as the fix that the user sees."""
         return describe_candidate(candidate, self.wording)
 
 
@@ -39,6 +44,7 @@ class SolverProblem(EditProblem):
     solve: Callable[[Review], Iterable[Candidate]]
     """The function that yields the candidates. The `Review` tells it which would be dropped."""
     context: Wording
+    """The value of `wording`. It has another name because the base class makes that a property."""
 
     @cached_property
     def wording(self) -> Wording:

@@ -1,7 +1,7 @@
 """Proposes a lower resource request, so that a pod fits a node, a ResourceQuota or a LimitRange.
 
 A "cut" is an edit that lowers one request, such as a container's cpu from 2 to 1500m. The first
-half of this file proposes cuts. The second half has the tests by which `advice/rules.py` holds a
+half of this file proposes cuts. The second half has the checks by which `advice/rules.py` holds a
 cut back. A cut of over a quarter is shown by default only if no empty node could hold the request,
 or if the workload's own change has raised it. No cut goes below twice the measured use, except to
 keep what the workload ran with.
@@ -10,7 +10,7 @@ keep what the workload ran with.
 that the measured use justifies.
 
 A quota's refusal has a `need`, the amount that one pod takes, only if the quota is full. Otherwise
-the pod lacks a required field. In the tests, `others` are the competing fixes for the same problem.
+the pod lacks a required field. `ProblemFacts.others` are the competing fixes for the same problem.
 """
 
 from collections.abc import Iterator, Sequence
@@ -297,13 +297,18 @@ def _facts_for_edited_workload(candidate: Candidate, problem: ProblemFacts) -> P
 
 
 def cuts_request_that_can_be_met(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether a fix takes over a quarter from a request that a node could meet."""
+    """Return whether a fix takes over a quarter from a request that a node could meet.
+
+    A cut does not count if the workload is new, if the fix repairs the proved cause, if the metrics
+    show that the amount is unused, or if the workload keeps the request that it ran with.
+    """
     facts = _facts_for_edited_workload(candidate, problem)
     if facts is None or facts.is_new_workload or candidate.repairs_cause:
         return False
     if not (facts.evidence or facts.exceeds_quota):
-        return False
+        return False  # there is neither a Pending pod nor a full quota to judge by
 
+    # If waiting is among the fixes, a new node may be large enough, so no request is too large.
     node_may_come = any(other.remedy_kind is RemedyKind.WAIT for other in facts.others)
     too_large_for_any_node: frozenset[str] = frozenset()
     if facts.evidence and not node_may_come:
@@ -330,7 +335,7 @@ def cuts_request_in_use(candidate: Candidate, problem: ProblemFacts) -> bool:
     for edit in candidate.all_edits:
         cut = edit
         edited_pod = pod
-        if isinstance(edit, LowerOtherRequest):
+        if isinstance(edit, LowerOtherRequest):  # it wraps a cut of a neighbour's request
             cut = edit.request_edit
             edited_pod = edit.neighbour_pod(cluster.snapshot)
         if not isinstance(cut, LowerAmount):
@@ -344,7 +349,8 @@ def cuts_request_in_use(candidate: Candidate, problem: ProblemFacts) -> bool:
             return True
         # A cap on an autoscaler states its own harm. A cut that only goes back to what the pod's
         # own workload had needs no more evidence.
-        if isinstance(cut, CapRequest) or (cut is edit and _keeps_earlier_request(cut, problem)):
+        is_own_cut = cut is edit
+        if isinstance(cut, CapRequest) or (is_own_cut and _keeps_earlier_request(cut, problem)):
             continue
         # `least_request` is the lowest request that the measured use justifies.
         if use.is_autoscaled or cut.after < use.least_request:

@@ -66,6 +66,8 @@ def _loosen_anti_affinity_of_replicas(incident: Incident) -> Iterator[Proposal]:
 
     if incident.facts.waits_for_old_pods:
         yield _limit_to_own_revision(workload)
+    # The caller simulates each proposal before it resumes this generator, so `has_fix` also knows
+    # whether the edits that were just yielded work. If they do, the next set is not needed.
     if not incident.has_fix(DropPodAffinity.code):
         for edits in with_preferred_anti_affinity(workload):
             yield edits

@@ -83,10 +83,13 @@ class Proposal(Record, kw_only=True):
 
         If the stored object is only partly known, a complete manifest still shows that.
         """
-        if self.is_whole or self.manifest is None:
-            return self.is_whole
+        if self.is_whole:
+            return True
+        if self.manifest is None:
+            return False  # an edit shows only the fields that it sets
         # A workload's manifest without a selector is only a fragment, unless it is that of a Job.
         has_selector = value_at(self.manifest, "spec.selector") is not None
+        # Without `update`, the object is new or no workload, and its manifest counts as complete.
         return self.update is None or has_selector or runs_to_completion(self.update.item)
 
     def with_typed_object(self, cluster: Snapshot, release: Release) -> Self:
@@ -141,11 +144,16 @@ class Proposal(Record, kw_only=True):
         }
 
     def _with_unread_fields(self, new: Object) -> Object:
-        """Update the annotations that summarize the fields which the object's type lacks."""
+        """Update the annotations that summarize the fields which the object's type lacks.
+
+        These "unread" fields, such as volume mounts, are taken from `after` if the stored object is
+        whole, or else from the manifest. Without either, only what the edit changes is updated.
+        """
         if self.is_whole:
             has_same_template = template_in(new, self.before) == template_in(new, self.after)
             return new if has_same_template else with_unread_fields(new, self.after)
         if self.manifest is not None:
+            # A fragment may leave out mounts, so the stored volumes then count as mounted.
             mounted = None if self.has_all_fields else volumes_in(new, self.before)
             return with_unread_fields(new, self.manifest, mounted)
         return with_edited_unread_fields(new, self.before or {}, self.after)
@@ -172,9 +180,11 @@ class Proposal(Record, kw_only=True):
                 with_string_data_encoded(self.last), with_string_data_encoded(manifest), schema
             )
 
-        # Compare the plain versions if the stored one is whole, for an edit, or if there is neither
-        # a last manifest nor an existing workload to compare with instead.
-        if self.is_whole or manifest is None or (manifest_changes is None and self.update is None):
+        # `before` and `after` are compared directly, unless a manifest meets a partly known object
+        # and there is something better to compare with: the last manifest, or the typed workload.
+        is_edit = manifest is None
+        has_better_basis = manifest_changes is not None or self.update is not None
+        if self.is_whole or is_edit or not has_better_basis:
             changes = differences(self.before, self.after, schema)
             if manifest_changes is None or self.before is None:
                 return changes
@@ -189,6 +199,7 @@ class Proposal(Record, kw_only=True):
         old = as_document(apply_allow_list(self.old))
         new = as_document(apply_allow_list(self.new))
         all_changes = *differences(old, new, schema), *(manifest_changes or ())
+        # If both have a change of the same field, that between the manifests wins.
         by_path = {change.path: change for change in all_changes}
         return tuple(by_path.values())
 

@@ -73,8 +73,10 @@ def sample_effects(
     max_samples = _MAX_ORDERS_IF_LARGE - len(known) if is_large else _MAX_SAMPLES
     samples_at_last_change = 0
     for number in range(max_samples):
-        if is_out_of_work() or number - samples_at_last_change >= _SAMPLES_WITHOUT_CHANGE:
+        has_settled = number - samples_at_last_change >= _SAMPLES_WITHOUT_CHANGE
+        if is_out_of_work() or has_settled:
             break
+        # Both forms decide choices, such as between equally good nodes, by the same seed. Only
         # `random_order` also varies the timing of pods, and the order of equal victims.
         choices = Choices(sample=seed_of(number)) if is_large else chance.random_order(number)
         sample = simulate(choices)

@@ -240,17 +240,18 @@ def image_not_pulled_steps(diagnosis: ImageNotPulled, evidence: Evidence) -> Ite
     if lacks_credentials:
         pull_step = _with_pull_secret(pull_step, evidence)
     if diagnosis.node_has_image(evidence):
-        # Snapshots do not keep imagePullPolicy, so the next step has to say "if it is Always".
-        # It is the better advice on a laptop, for which being offline is no fault to repair.
-        is_offline = meaning is Meaning.UNREACHABLE and is_one_computer(evidence.cluster)
-        pull_step = replace(pull_step, is_guess=is_offline)
+        # There are two ways out: repair the pull, or use the node's copy. One of them is marked as
+        # a guess. That is the copy, except on a laptop, for which being offline is no fault.
+        is_offline_laptop = meaning is Meaning.UNREACHABLE and is_one_computer(evidence.cluster)
+        pull_step = replace(pull_step, is_guess=is_offline_laptop)
+        # Snapshots do not keep imagePullPolicy, so this step has to say "if it is Always".
         yield ManualStep(
             f"Set imagePullPolicy of {diagnosis.container} to IfNotPresent, if it is Always",
             (Row(Label.NOTE, "that copy may be older than the registry's"),),
             result="the node uses its own copy",
             in_template=True,
             remedy=RemedyKind.CORRECT_VALUE,
-            is_guess=not is_offline,
+            is_guess=not is_offline_laptop,
             diff=spec_diff(
                 evidence,
                 {"imagePullPolicy": "Always"},

@@ -55,6 +55,7 @@ def find_looser_rules(world: World, live: LivePod, workload: Rollable) -> Iterat
         isinstance(group.cause, PodAntiAffinityConflict) for group in evidence.remaining_groups
     )
     if is_kept_apart:  # by its own anti-affinity
+        # Reversed, so that the edits which also stop the old pods first (maxSurge 0) come first.
         yield from reversed(list(with_preferred_anti_affinity(workload)))
 
 
@@ -78,6 +79,7 @@ def prepare_room_search(
         return with_node_edits(plan, edits).simulate(choices) if edits else simulated
 
     def simulate(wanted: PendingPodSelector, edits: Edits) -> SimulationEnding:
+        """Run the drain with `edits`, and tell whether a selected pod surely stays Pending."""
         after = run_with(edits)
         pending = [live for live in wanted(after) if live.key not in after.world.not_checked]
         return SimulationEnding(
@@ -85,10 +87,12 @@ def prepare_room_search(
         )
 
     def room_for(wanted: PendingPodSelector) -> RoomSearch:
-        stay_cordoned = plan.nodes
+        """Set up the search for room for the pods that `wanted` selects."""
+        stay_cordoned = plan.nodes  # the search must not propose to uncordon these
         is_upgrade = plan.replacement is not None
         if is_upgrade and not all(map(simulated.is_new, wanted(simulated))):
             # A pod that is Pending already can use a node whose turn in the upgrade comes later.
+            # So only the node whose drain got stuck has to stay cordoned.
             stay_cordoned = (simulated.stopped_at,)
         return RoomSearch(
             cluster,

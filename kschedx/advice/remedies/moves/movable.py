@@ -2,7 +2,7 @@
 
 To move a pod is to evict it from a cordoned node, so that its replacement runs elsewhere. The
 `MovePrice` says how much that disturbs its workload, from harmless to downtime. `PROTECTIONS` lists
-the reasons for which a pod is never moved, and docs/preemption.md has them for users.
+the reasons for which a pod is never moved, and docs/reference/priorities.md has them for users.
 """
 
 from collections.abc import Callable, Collection

@@ -48,7 +48,8 @@ class Xargs(Record):
     def commands(self, text: str, characters: LimitedCounter) -> Iterator[tuple[str, ...]]:
         """Yield the words of each command that xargs runs for the input `text`.
 
-        `characters` limits the size of the script's expansion. Raises UnreadableError.
+        `characters` limits the size of the script's expansion, and raises TooLargeError beyond it.
+        Raises ShellError if `text` has a quote or a backslash.
         """
         if re.search(r"""['"\\]""", text):
             raise ShellError("kschedx cannot read quotes in the input of xargs", "use -o name")
@@ -67,7 +68,10 @@ class Xargs(Record):
 
 
 def parse_xargs(words: Sequence[str]) -> Xargs:
-    """Parse the words after "xargs". Raise UnreadableError if the call is not supported."""
+    """Parse the words after "xargs".
+
+    Raises UnreadableError, or its subclass ShellError, if the call is not supported.
+    """
     error = ShellError("kschedx cannot read this xargs", "write xargs [-r] [-n N | -I {}] kubectl")
     # The flags of xargs end where a program such as kubectl is named.
     start = next(
@@ -86,14 +90,18 @@ def parse_xargs(words: Sequence[str]) -> Xargs:
 
 
 def piped_manifest(words: Sequence[str]) -> str:
-    """Return what `kubectl create KIND --dry-run=client -o yaml` prints. Raises UsageError."""
+    """Return what `kubectl create KIND --dry-run=client -o yaml` prints.
+
+    Raises a UsageError, such as ShellError, for any other command or one that cannot be read.
+    """
     arguments = kubectl_arguments(words)
     if arguments is None:
         raise unsupported_program_error(words, "before a pipe", _MANIFEST_INSTEAD)
     call = parse_call(arguments)
     is_dry_run = call.text("dry-run") in ("client", "true")
     is_printed = is_dry_run and call.text("output") in ("yaml", "json")
-    if not (call.verb.startswith("create ") and is_printed) or "from" in call.flags:
+    copies_cluster_object = "from" in call.flags  # as in `create job --from=cronjob/NAME`
+    if not (call.verb.startswith("create ") and is_printed) or copies_cluster_object:
         problem = "a pipe into kubectl is read only after create KIND --dry-run=client -o yaml"
         raise ShellError(problem, _MANIFEST_INSTEAD)
     return json.dumps(printed_manifest(call))

@@ -1,6 +1,7 @@
-"""Collects the lines of a shell script that cannot be read, so that one error lists them all.
+"""Collects the lines of a shell script that cannot be read, so that one error lists them.
 
-The user of `kschedx try` can then correct the whole script at once.
+The user of `kschedx try` can then correct many lines at once. Every such line is listed, but only
+with its first `_MAX_PER_LINE` different errors.
 """
 
 from typing import Final
@@ -10,6 +11,7 @@ from kschedx.base.words import format_count
 from kschedx.changes.deploy.errors import UnreadableError, with_line_number
 
 _MAX_PER_LINE: Final = 3
+"""The most errors that are kept for one line of the script. Further ones are dropped."""
 
 
 class Problems:

@@ -56,7 +56,8 @@ def _blame_later_claim(issue: Issue, hook: Hook, plan: ApplyPlan) -> Issue:
         suspects=tuple(suspects.claim_name_fields(claim_name)),
         cause=(),
     )
-    # A first install, the earlier manifests (--base) or a real cluster shows that the claim is new.
+    # The risk is certain only if no earlier deploy has created the claim. That is known for a first
+    # install, with the earlier manifests (--base), and in a real cluster (no assumed nodes).
     is_install = "pre-install" in plan.manifests.hook_rules.events(hook.item)
     if is_install or plan.base is not None or not plan.before.assumed_nodes:
         return issue.with_origin(origin)
@@ -92,16 +93,19 @@ def _issues_after_manifests(analysis: NewPodAnalysis, hooks: Sequence[Hook]) -> 
     starts them at once. So a lack of room that only the rollouts cause is not certain with Helm.
     """
     applied = analysis.applied
-    after_rollouts = _simulate_group(analysis, applied.rolled_out.after, hooks)
-    before_rollouts = after_rollouts
-    has_rollouts = applied.rolled_out is not applied
+    issues_after_rollouts = _simulate_group(analysis, applied.rolled_out.after, hooks)
+    # The issues if the hooks start at once. They are simulated apart only if that can matter.
+    issues_before_rollouts = issues_after_rollouts
+    has_rollouts = applied.rolled_out is not applied  # without any, it is the same object
     is_helm_hook = hooks[0].runs_alone  # only Helm runs its hooks one by one
-    if after_rollouts and has_rollouts and is_helm_hook:
-        before_rollouts = _simulate_group(analysis, applied.after, hooks)
+    if issues_after_rollouts and has_rollouts and is_helm_hook:
+        issues_before_rollouts = _simulate_group(analysis, applied.after, hooks)
     unplaced_anyway = {
-        origin_of(issue).object for issue in before_rollouts if issue.topic is RiskTopic.NO_NODE
+        origin_of(issue).object
+        for issue in issues_before_rollouts
+        if issue.topic is RiskTopic.NO_NODE
     }
-    for issue in after_rollouts:
+    for issue in issues_after_rollouts:
         if issue.topic is RiskTopic.NO_NODE and origin_of(issue).object not in unplaced_anyway:
             yield _as_conditional(
                 issue, origin_of(issue), "it starts after the rollouts, as with helm --wait"

@@ -157,16 +157,22 @@ class DeploymentController(Controller[Deployment]):
         return not isinstance(item, ReplicaSet) or without_hash(item.template) == template
 
     def why_update_is_held(self, old: Sequence[LivePod], *, healthy: bool) -> str:
-        # A paused Deployment still scales, so pods that find no node are not held on purpose.
+        """Name the pause as the reason, unless what is left to do is only to place new pods.
+
+        `old` are the pods that are not updated yet. A paused Deployment still scales, so pods that
+        find no node are not held on purpose.
+        """
         pods = self.world.store.pods_of_workload(self.owner)
         new_pending = (
             live for live in pods if not live.node and not self.world.initial.has_pod(live)
         )
-        is_stuck = not old and any(new_pending)
-        return "the Deployment is paused" if self.item.paused and not is_stuck else ""
+        only_lacks_nodes = not old and any(new_pending)
+        return "the Deployment is paused" if self.item.paused and not only_lacks_nodes else ""
 
     def missed_deadline(self, *, complete: bool, changes: int) -> MissedDeadline | None:
         """Return when the Deployment reports ProgressDeadlineExceeded; None if it never does.
+
+        `complete` tells whether the rollout has finished. `changes` counts the updates of the spec.
 
         Upstream: deployment_util.go DeploymentProgressing, DeploymentTimedOut, HasProgressDeadline.
         Differences: the Deployment's status reflects changes to its pods without delay.
@@ -182,7 +188,8 @@ class DeploymentController(Controller[Deployment]):
         # Each step of progress restarts the deadline. In a rollout that does not complete, the last
         # step has no next one, so that the deadline runs out after it at the latest.
         times = sorted(self._progress_times(newest))
-        next_times: list[Seconds | None] = [*times[1:], times[-1] if complete else None]
+        after_last = times[-1] if complete else None  # a finished rollout waits no longer
+        next_times: list[Seconds | None] = [*times[1:], after_last]
         for time, next_time in zip(times, next_times, strict=True):
             if next_time is None or next_time - time > deadline:
                 return MissedDeadline(time + deadline, deadline)

@@ -99,11 +99,17 @@ def states_of_claim(
     class_name = storage_class_name(claim)
     storage_class = snapshot.get(StorageClass, class_name)
     is_class_name_known = unknown.CLAIM_CLASS not in snapshot.unknown_fields_of(claim)
+    # The part of the event's message which says that the StorageClass was not found, if any.
     missing_class_phrase = event and event.phrase(Meaning.MISSING_CLASS)
     # Volumes that are created by hand need only the name of a class, not the object.
     class_has_volumes = class_name in map(volume_class, snapshot.all(PersistentVolume).values())
     # A static class has no provisioner. Without the class, the scheduler's message may show that.
     is_static_class = is_static(storage_class) if storage_class else _found_no_volume(evidence)
+
+    has_no_class = (event and event.meaning is Meaning.NO_CLASS) or (
+        is_class_name_known and not class_name
+    )
+    needs_existing_volume = is_static_class or (missing_class_phrase and class_has_volumes)
 
     event_rows: list[Row] = []
     if event:
@@ -116,10 +122,10 @@ def states_of_claim(
         provisioner = match[1]
         reason = f"{subject} waits for the provisioner {provisioner}"
         yield make_state(reason, event_rows, StateKind.WAITS_FOR_PROVISIONER, name=provisioner)
-    elif (event and event.meaning is Meaning.NO_CLASS) or (is_class_name_known and not class_name):
+    elif has_no_class:
         reason = f"{subject} has no StorageClass, and is bound to no volume"
         yield make_state(reason, all_rows, StateKind.NO_CLASS)
-    elif is_class_name_known and (is_static_class or (missing_class_phrase and class_has_volumes)):
+    elif is_class_name_known and needs_existing_volume:
         if storage_class:
             volume_rows.append(_found_row(f"no provisioner for class {class_name}"))
         reason = f"no volume is available for {subject}"
@@ -129,6 +135,7 @@ def states_of_claim(
         reason = f"{subject} needs StorageClass {missing_name}, which was not found"
         yield make_state(reason, all_rows, StateKind.CLASS_MISSING, name=missing_name)
     elif is_class_name_known and storage_class is None and all_rows:
+        # The input lacks the class, but no event says that the cluster lacks it too.
         rows = (Row(Label.NEEDS, f"StorageClass {class_name}"), *all_rows)
         yield make_state(
             f"{subject} is not bound", rows, StateKind.CLASS_NOT_SHOWN, name=class_name
