@@ -15,7 +15,7 @@ from kschedx.advice.fix_facts import FixFacts
 from kschedx.base.record import replace
 from kschedx.model.api.json_patch import apply_patch
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.workloads.job import CronJob, Job
+from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.cluster.operators import find_object
 from kschedx.model.cluster.ownership import pods_of, template_owner
 from kschedx.model.cluster.printed_commands import DELETE_IF_FOUND_OPTIONS, delete_command
@@ -97,7 +97,7 @@ def _cluster_after_step(edit: PodEdit, step: Step, pod: Pod, cluster: ClusterVie
     if workload is not None:
         cluster = cluster.with_objects([edit.apply_to_workload(workload)])
     target = find_object(step.target, cluster.snapshot) if step.target else None
-    if isinstance(target, CronJob | Job):
+    if isinstance(target, PodOwner) and target.runs_to_completion:
         cluster = cluster.with_objects([apply_patch(target, step.patch)])
     return cluster
 
