@@ -105,8 +105,11 @@ def problems_of(
     if new is not None:
         problems += _typed_field_problems(proposal, new, release, is_refused=bool(problems))
     if isinstance(new, Service):
-        problems += taken_node_ports(new, cluster, leaving)
-        problems += over_service_quota(new, proposal.after, cluster, leaving)
+        # A manifest may leave out the namespace, which the request then gives it.
+        metadata = replace(new.metadata, namespace=proposal.named.object_name.namespace)
+        service = replace(new, metadata=metadata)
+        problems += taken_node_ports(service, cluster, leaving)
+        problems += over_service_quota(service, proposal.after, cluster, leaving)
         problems += needs_dual_stack(proposal, cluster)
     if new is not None and proposal.before is None:
         problems += _admission_problems(new, cluster)
