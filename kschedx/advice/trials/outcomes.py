@@ -187,7 +187,7 @@ class OutcomeSimulator:
         if not may_be_milder:
             return self.tested(fix, pod)
         # If mere waiting does as well, any amount would seem to be enough.
-        if goal.is_matched_by(self.of(edits=(), pod=pod)):
+        if goal.is_matched_by(self.of((), pod)):
             return self.tested(fix, pod)
 
         def is_enough(milder_edits: Edits) -> bool:
