@@ -32,9 +32,9 @@ PODS: Final = "pods"
 HUGEPAGES: Final = "hugepages-"
 """The start of the resource name for each size of huge pages."""
 
-_BINARY_SUFFIXES: Final = {"Ki": 10, "Mi": 20, "Gi": 30, "Ti": 40, "Pi": 50, "Ei": 60}
+BINARY_SUFFIXES: Final = {"Ki": 10, "Mi": 20, "Gi": 30, "Ti": 40, "Pi": 50, "Ei": 60}
 """The power of 2 that each binary suffix stands for."""
-_DECIMAL_SUFFIXES: Final = {
+DECIMAL_SUFFIXES: Final = {
     "n": -9,
     "u": -6,
     "m": -3,
@@ -98,7 +98,7 @@ def bare_suffix_as_zero(value: Any) -> Any:
 
     The API server reads such a suffix as the quantity 0.
     """
-    if isinstance(value, str) and (value in _BINARY_SUFFIXES or value in _DECIMAL_SUFFIXES):
+    if isinstance(value, str) and (value in BINARY_SUFFIXES or value in DECIMAL_SUFFIXES):
         return "0"
     return value
 
@@ -111,9 +111,9 @@ def to_nano(quantity: Quantity) -> int:
     """
     negative, integer, fraction, suffix = _parse(quantity)
     exponent = 0
-    if suffix in _DECIMAL_SUFFIXES:
-        exponent = _DECIMAL_SUFFIXES[suffix]
-    elif suffix and suffix not in _BINARY_SUFFIXES:
+    if suffix in DECIMAL_SUFFIXES:
+        exponent = DECIMAL_SUFFIXES[suffix]
+    elif suffix and suffix not in BINARY_SUFFIXES:
         # An exponent such as "e3". Its leading zeros would count towards the digit limit of int().
         magnitude = int(suffix[1:].lstrip("+-0") or "0")
         exponent = -magnitude if "-" in suffix else magnitude
@@ -123,13 +123,13 @@ def to_nano(quantity: Quantity) -> int:
         exponent = 0
     value: int = int(integer + fraction)
     exponent += _NANO_DIGITS - len(fraction)
-    if suffix in _BINARY_SUFFIXES:
-        value <<= _BINARY_SUFFIXES[suffix]
+    if suffix in BINARY_SUFFIXES:
+        value <<= BINARY_SUFFIXES[suffix]
     if exponent >= 0:
         value *= 10**exponent
     else:
         value = _divide_away_from_zero(value, 10**-exponent)
-    if suffix in _BINARY_SUFFIXES:
+    if suffix in BINARY_SUFFIXES:
         # Kubernetes caps a quantity with a binary suffix at the largest int64.
         value = min(value, MAX_INT64 * 10**_NANO_DIGITS)
     return -value if negative else value
@@ -184,7 +184,7 @@ def format_as_stored(value: int, suffix: str) -> str:
     written with, such as "Mi". It selects binary, decimal or exponent notation.
     """
     # Kubernetes keeps the binary notation only for whole numbers of at least 1024.
-    if suffix in _BINARY_SUFFIXES and abs(value) >= 1024 * 1000 and value % 1000 == 0:
+    if suffix in BINARY_SUFFIXES and abs(value) >= 1024 * 1000 and value % 1000 == 0:
         return _format_exact_bytes(value // 1000)
     uses_exponent = suffix[1:].lstrip("+-0").isdecimal()  # as in "1e3"
     for letter, exponent in _STORED_SUFFIXES.items():
@@ -242,9 +242,9 @@ def _is_stored_as_int64(quantity: Quantity) -> bool:
     """
     _, integer, fraction, suffix = _parse(quantity)
     digits = integer.lstrip("0") + fraction
-    if suffix not in _BINARY_SUFFIXES:
+    if suffix not in BINARY_SUFFIXES:
         return len(digits) <= _INT64_DIGITS
-    shift = _BINARY_SUFFIXES[suffix]
+    shift = BINARY_SUFFIXES[suffix]
     suffix_digits = shift * 3 // 10  # 2**10 is about 10**3
     is_short = len(digits) + suffix_digits <= _INT64_BINARY_DIGITS
     return not fraction and is_short and int(digits or "0") << shift <= MAX_INT64
@@ -313,7 +313,7 @@ def show_bytes(value: int) -> str:
 
 def _format_exact_bytes(value: int) -> str:
     """Format bytes with the largest binary suffix that needs no rounding, or else with none."""
-    for suffix, shift in reversed(_BINARY_SUFFIXES.items()):
+    for suffix, shift in reversed(BINARY_SUFFIXES.items()):
         if value and value % (1 << shift) == 0:
             return f"{value >> shift}{suffix}"
     return str(value)

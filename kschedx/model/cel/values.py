@@ -22,7 +22,7 @@ from typing import Final
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record
 from kschedx.model.api.label_syntax import go_quote
-from kschedx.model.api.quantity import QuantityError, to_nano
+from kschedx.model.api.quantity import BINARY_SUFFIXES, DECIMAL_SUFFIXES, QuantityError, to_nano
 from kschedx.model.cel.errors import EvaluationError, NotEvaluatedError
 
 NO_OVERLOAD: Final = "no such overload"
@@ -31,21 +31,8 @@ _QUANTITY: Final = lazy_compile(r"([+-]?)([0-9]*)(?:\.([0-9]*))?([eEinumkKMGTP]*
 _INVALID_QUANTITY_MESSAGE: Final = (
     "quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'"
 )
-_DECIMAL_SUFFIXES: Final = {
-    "": 0,
-    "n": -9,
-    "u": -6,
-    "m": -3,
-    "k": 3,
-    "M": 6,
-    "G": 9,
-    "T": 12,
-    "P": 15,
-    "E": 18,
-}
-"""The power of 10 that each decimal suffix of a quantity stands for."""
-_BINARY_SUFFIXES: Final = {"Ki": 10, "Mi": 20, "Gi": 30, "Ti": 40, "Pi": 50, "Ei": 60}
-"""The power of 2 that each binary suffix of a quantity stands for."""
+_DECIMAL_SUFFIXES: Final = {"": 0, **DECIMAL_SUFFIXES}
+"""The power of 10 that each decimal suffix of a quantity stands for, or the lack of one."""
 _NANO_SCALE: Final = -9
 """The smallest scale of a quantity: it is precise to 10^-9."""
 _SCIENTIFIC_EXPONENT: Final = 21
@@ -152,7 +139,7 @@ class Quantity(Record):
         fraction = fraction or ""
         suffix = letters + exponent
         power = _DECIMAL_SUFFIXES.get(suffix)
-        if power is None and suffix not in _BINARY_SUFFIXES:
+        if power is None and suffix not in BINARY_SUFFIXES:
             # The only other valid suffix is an exponent, as in "5e3".
             if letters not in ("e", "E") or not exponent.strip("+-"):
                 raise EvaluationError("unable to parse quantity's suffix")
@@ -167,7 +154,7 @@ class Quantity(Record):
         if power is None:
             # The suffix is binary. This is upstream's estimate of whether the amount fits into an
             # integer, in which 10 bits count as 3 digits.
-            spare_digits = 14 - len(integer) - _BINARY_SUFFIXES[suffix] * 3 // 10
+            spare_digits = 14 - len(integer) - BINARY_SUFFIXES[suffix] * 3 // 10
             is_int64 = not fraction and spare_digits >= 0 and fits_int64(amount // 10**9)
             return cls(amount, 0 if is_int64 else None, text=text)
         scale = power - len(fraction)
