@@ -12,8 +12,9 @@ from pathlib import Path
 from statistics import median_low
 
 from benchmarks.bench import Bench, NotMeasuredError, Used
+from benchmarks.page import page
 from benchmarks.rows import ROWS, Row, make
-from benchmarks.table import Measured, page, table, updated_page
+from benchmarks.tables import Measured, tables
 
 PAGE = Path(__file__).parents[1] / "docs" / "benchmarks.md"
 ENOUGH_SECONDS = 30
@@ -53,7 +54,8 @@ def measure(bench: Bench, rows: list[Row], runs: int) -> dict[Row, Measured | st
 def medians(bench: Bench, row: Row, measured: list[Used], beside: list[Used | str]) -> Measured:
     others = [used for used in beside if isinstance(used, Used)]
     written = (bench.folder / row.writes).stat().st_size / 1e6 if row.writes else None
-    return Measured(median_low(measured), median_low(others) if others else beside[0], written)
+    other = median_low(others) if others else beside[0]
+    return Measured(median_low(measured), len(measured), other, written)
 
 
 def run_beside(bench: Bench, row: Row) -> Used | str:
@@ -67,16 +69,13 @@ def run_beside(bench: Bench, row: Row) -> Used | str:
 def main() -> None:
     parser = argparse.ArgumentParser(prog="python -m benchmarks", description=__doc__)
     parser.add_argument("name", nargs="*", help="measure only these rows")
-    parser.add_argument("--update", action="store_true", help="write those rows into the docs")
     parser.add_argument("--list", action="store_true", help="name the rows")
     parser.add_argument("--runs", type=int, default=5, help="take the median of so many (5)")
     options = parser.parse_args()
     rows = chosen(options.name)
     if options.list:
-        print("\n".join(f"{row.name:14} {row.work}" for row in rows))
+        print("\n".join(f"{row.name:22} {row.title}" for row in rows))
         return
-    if options.update and any(row.nodes for row in rows):
-        raise SystemExit("--update cannot write the rows of growth; measure all rows instead")
     load = os.getloadavg()[0]
     results: dict[Row, Measured | str] = {}
     with tempfile.TemporaryDirectory() as folder:
@@ -86,11 +85,9 @@ def main() -> None:
                 print(f"{name} ...", file=sys.stderr, flush=True)
                 with bench.servers:
                     results |= measure(bench, list(together), options.runs)
-    print(table(results))
-    if len(results) == len(ROWS):
-        PAGE.write_text(page(results, options.runs, options.runs * COMPARED_RUNS, load))
-    elif options.update:
-        PAGE.write_text(updated_page(PAGE.read_text(), results))
+    print("\n\n".join(filter(None, tables(results).values())))
+    if len(results) == len(ROWS):  # so that all figures on the page come from one run
+        PAGE.write_text(page(results, load))
 
 
 if __name__ == "__main__":

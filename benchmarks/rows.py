@@ -53,10 +53,19 @@ class Row:
     at_most: AtMost = AtMost()
     beside: str = ""
     """Another program on the same input, run in turn with it."""
+    against: str = ""
+    """What the page calls `beside`."""
+    is_everyday: bool = False
+    """Whether `work` is a user's question, and `beside` asks it about a smaller cluster."""
     writes: str = ""
     """The file whose size counts."""
     nodes: int = 0
     """Set where the time is compared with that of other sizes."""
+
+    @property
+    def title(self) -> str:
+        """The work, with a remark if the command skips the search for fixes."""
+        return f"{self.work} (without fixes)" if "--no-fixes" in self.command else self.work
 
 
 GROWTH = (10, 500, 1000, 2000, 3500, 5000)
@@ -131,117 +140,105 @@ LARGEST = "5,000 nodes, 50,000 pods"
 BUSY = "1,000 nodes, 10,000 pods"
 VARIED = "2,000 nodes, 20,000 pods"
 QUEUED = "200 queues, 5,000 waiting Workloads"
+READING = "only reading the cluster"
+SMALL_PLATFORM, LARGE_PLATFORM = (f"-f platform-{n}.json --complete" for n in PLATFORM_NODES)
 PLATFORM_WORK = {
-    "why": "`why` for a NodePool at its limit",
+    "why": "`why` for one workload",
     "why-all": "`why` for all Pending pods",
     "preempt": "`preempt` with a higher PriorityClass",
     "upgrade": "`simulate-upgrade` of 45 pods",
     "drain": "`simulate-drain` of three nodes",
     "check": "`check` of one manifest",
 }
+ASKED = {
+    **{name: f"kschedx {arguments} {{}}" for name, arguments in platform.QUESTIONS.items()},
+    "try": "kschedx try {} kubectl set resources deploy/web -n prod -c main --requests=cpu=1500m",
+    "max-replicas": "kschedx simulate-upgrade deploy/web -n prod {} --replicas max",
+    "max-cpu": "kschedx simulate-upgrade deploy/web -n prod {} --requests main:cpu=max",
+    "zone": f"kschedx simulate-failure {{}} -l {ZONE}=z0 --no-fixes",
+    "fragile": "kschedx simulate-failure {}",
+    "each-drain": "kschedx simulate-drain {} --each --ignore-daemonsets --delete-emptydir-data",
+}
+"""The commands for a company's platform. The options that name the cluster replace the `{}`."""
+
+
+def everyday_rows() -> Iterator[Row]:
+    """Yield each everyday question for the large platform, beside itself for the small one."""
+    for name, question, at_most in (
+        ("why", "Why is this workload Pending?", AtMost(ratio=13)),
+        ("why-all", "Which pods are Pending, and why?", AtMost(ratio=13)),
+        ("preempt", "Would a higher priority help?", AtMost(ratio=13)),
+        ("upgrade", "Would a rollout of 45 pods complete?", AtMost(ratio=13)),
+        ("drain", "Can these three nodes be drained?", AtMost(ratio=13)),
+        ("check", "Would this manifest work?", AtMost(ratio=13)),
+        ("try", "What would this `kubectl set resources` do?", AtMost(2000, ratio=13)),
+        ("max-replicas", "How many replicas fit?", AtMost(2000, ratio=13)),
+        ("max-cpu", "How much cpu may each pod request?", AtMost(2000, ratio=13)),
+        ("zone", "Would we survive the loss of this zone?", AtMost(2000, ratio=15)),
+        (
+            "fragile",
+            "Which workloads does the loss of a node or zone hurt?",
+            AtMost(2000, ratio=20),
+        ),
+        ("each-drain", "Which nodes cannot be drained?", AtMost(2000, ratio=20)),
+    ):
+        large, small = map(ASKED[name].format, (LARGE_PLATFORM, SMALL_PLATFORM))
+        yield Row(f"everyday-{name}", question, large, at_most, beside=small, is_everyday=True)
 
 
 def platform_rows() -> Iterator[Row]:
-    """Each question beside reading the cluster, and at ten times its size beside itself."""
-    small, large = (f"-f platform-{nodes}.json --complete" for nodes in PLATFORM_NODES)
+    """Yield questions about the small platform, each beside a simpler one that it builds on."""
+    asked = {name: command.format(SMALL_PLATFORM) for name, command in ASKED.items()}
     for name, work in PLATFORM_WORK.items():
-        question = f"kschedx {platform.QUESTIONS[name]}"
         yield Row(
-            f"platform-150-{name}",
-            f"{work}: 150 nodes with add-ons, against reading",
-            f"{question} {small}",
+            f"platform-{name}",
+            f"{work}: 150 nodes",
+            asked[name],
             AtMost(ratio=4 if name.startswith(("why", "preempt")) else 10),
-            beside=f"kschedx why prod/web-1-0 {small}",
+            beside=f"kschedx why prod/web-1-0 {SMALL_PLATFORM}",
+            against=READING,
         )
-        yield Row(
-            f"platform-1500-{name}",
-            f"{work}: 1,500 nodes, against 150",
-            f"{question} {large}",
-            AtMost(ratio=13),
-            beside=f"{question} {small}",
-        )
-
-
-def what_if_rows() -> Iterator[Row]:
-    """Each of the user's own questions beside the simulation that it builds on."""
-    cluster, asked = "-f platform-150.json --complete", platform.QUESTIONS
-    upgrade, drain = (f"kschedx {asked[name]} {cluster}" for name in ("upgrade", "drain"))
-    commands = {
-        "upgrade": ("set resources deploy/web -n prod -c main --requests=cpu=1500m", upgrade),
-        "drain": (asked["drain"].removeprefix("simulate-"), drain),
-    }
-    for name, (command, beside) in commands.items():
+    drain = platform.QUESTIONS["drain"].removeprefix("simulate-")
+    for name, work, command in (
+        ("upgrade", "a rollout of 45 pods", asked["try"]),
+        ("drain", "a drain of three nodes", f"kschedx try {SMALL_PLATFORM} kubectl {drain}"),
+    ):
         yield Row(
             f"what-if-try-{name}",
-            f"`try`, against the same question to `simulate-{name}`: 150 nodes",
-            f"kschedx try {cluster} kubectl {command}",
+            f"`try` for {work}: 150 nodes",
+            command,
             AtMost(ratio=1.1),
-            beside=beside,
+            beside=asked[name],
+            against=f"the same question to `simulate-{name}`",
         )
-    figures = {"replicas": "--replicas {}", "cpu": "--requests main:cpu={}"}
-    for (name, option), value in zip(figures.items(), ("90", "1500m"), strict=True):
-        question = f"kschedx simulate-upgrade deploy/web -n prod {cluster} {option}"
+    for name, value in (("replicas", "90"), ("cpu", "1500m")):
+        command = asked[f"max-{name}"]
         yield Row(
             f"what-if-max-{name}",
-            f"`max` for the {name} of 45 pods, against one figure with `--no-fixes`: 150 nodes",
-            question.format("max"),
+            f"`max` for the {name} of 45 pods: 150 nodes",
+            command,
             AtMost(ratio=10),
-            beside=f"{question.format(value)} --no-fixes",
+            beside=f"{command.removesuffix('max')}{value} --no-fixes",
+            against="testing one value, without fixes",
         )
-    failure, one_zone = f"kschedx simulate-failure {cluster}", f"-l {ZONE}=z0 --no-fixes"
     yield Row(
         "what-if-zones",
-        "`simulate-failure --each` for three zones, against one zone: 150 nodes",
-        f"{failure} --each {ZONE} --no-fixes",
+        "`simulate-failure --each` for three zones: 150 nodes",
+        f"{asked['fragile']} --each {ZONE} --no-fixes",
         AtMost(ratio=3),
-        beside=f"{failure} {one_zone}",
+        beside=asked["zone"],
+        against="one zone, without fixes",
     )
     each_node = "kschedx simulate-failure -f drain-{}.json --complete --each node --no-fixes"
     yield Row(
         "what-if-each-node",
-        "`simulate-failure --each node` with 300 nodes, against 30",
+        "`simulate-failure --each node`: 300 nodes",
         each_node.format(300),
         AtMost(ratio=15, megabytes=1000),
         beside=each_node.format(30),
-    )
-    small, large = (f"-f platform-{nodes}.json --complete" for nodes in PLATFORM_NODES)
-    web = "simulate-upgrade deploy/web -n prod {}"
-    each_drain = "simulate-drain {} --each --ignore-daemonsets --delete-emptydir-data"
-    for name, work, question, ratio in (
-        ("try", "`try` of a rollout", f"try {{}} kubectl {commands['upgrade'][0]}", 13),
-        ("max-replicas", "`max` for the replicas", f"{web} --replicas max", 13),
-        ("max-cpu", "`max` for the cpu", f"{web} --requests main:cpu=max", 13),
-        ("zone", "`simulate-failure` of one zone", f"simulate-failure {{}} {one_zone}", 15),
-        ("fragile", "`simulate-failure` for each node and zone", "simulate-failure {}", 20),
-        ("each-drain", "`simulate-drain --each`", each_drain, 20),
-    ):
-        command, beside = (f"kschedx {question.format(each)}" for each in (large, small))
-        most = AtMost(ratio=ratio, megabytes=2000)
-        yield Row(f"large-{name}", f"{work}: 1,500 nodes, against 150", command, most, beside)
-    yield Row("what-if-zone", "`simulate-failure` of one zone: 150 nodes", f"{failure} {one_zone}")
-    yield Row("what-if-fragile", "`simulate-failure` for each node and zone: 150 nodes", failure)
-    yield Row(
-        "what-if-each-drain",
-        "`simulate-drain --each`: 150 nodes",
-        f"kschedx {each_drain.format(cluster)}",
+        against="the same with 30 nodes",
     )
 
-
-OVERVIEW = {
-    "Why is this workload Pending?": ("platform-150-why", "platform-1500-why"),
-    "Which pods are Pending, and why?": ("platform-150-why-all", "platform-1500-why-all"),
-    "Would a higher priority help?": ("platform-150-preempt", "platform-1500-preempt"),
-    "Would a rollout of 45 pods complete?": ("platform-150-upgrade", "platform-1500-upgrade"),
-    "Can these three nodes be drained?": ("platform-150-drain", "platform-1500-drain"),
-    "Would this manifest work?": ("platform-150-check", "platform-1500-check"),
-    "What would this `kubectl set resources` do?": ("what-if-try-upgrade", "large-try"),
-    "How many replicas fit?": ("what-if-max-replicas", "large-max-replicas"),
-    "How much cpu may each pod request?": ("what-if-max-cpu", "large-max-cpu"),
-    "Would we survive the loss of this zone?": ("what-if-zone", "large-zone"),
-    "Which workloads are fragile?": ("what-if-fragile", "large-fragile"),
-    "What blocks an upgrade of the nodes?": ("what-if-each-drain", "large-each-drain"),
-}
-"""The everyday questions, each with its row for both of PLATFORM_NODES."""
 
 ROWS = (
     Row("version", "`kschedx --version`", "kschedx --version"),
@@ -252,6 +249,7 @@ ROWS = (
         "kschedx why pending-1 -f large-5000.json",
         AtMost(ratio=0.2, memory_ratio=0.3),
         beside="oracle < case.jsonl",
+        against="the code of kube-scheduler",
     ),
     Row(
         "why-json",
@@ -261,10 +259,11 @@ ROWS = (
     *(
         Row(
             f"verdict-{nodes}",
-            f"`why` for one pod in a terminal, until its verdict, against reading: {nodes:,} nodes",
+            f"`why` for one pod in a terminal, until its first line: {nodes:,} nodes",
             f"kschedx why pending-1 -f large-{nodes}.json > {TERMINAL}",
             AtMost(ratio=1.5),
             beside=f"kschedx why -l app=none -f large-{nodes}.json",
+            against=READING,
         )
         for nodes in (100, 5000)
     ),
@@ -274,46 +273,49 @@ ROWS = (
         "kschedx why pending-1 --kubeconfig kubeconfig",
         AtMost(ratio=1.3, megabytes=500),
         beside="kubectl get --raw /api/v1/pods --kubeconfig kubeconfig",
+        against="`kubectl get --raw` for the pods alone",
     ),
     *(
         Row(
             f"why-far-{name}",
-            (
-                "`why` live with 100 ms for each round trip, compared with no delay: "
-                f"100 nodes{installed}"
-            ),
+            f"`why` for one pod of a live cluster that is 100 ms away: 100 nodes{installed}",
             f"kschedx why pending-1 --kubeconfig {name}.far",
             beside=f"kschedx why pending-1 --kubeconfig {name}.near",
+            against="the same without a delay",
         )
         for name, installed in (("plain", ""), ("add-ons", ", all known add-ons"))
     ),
     Row(
         "try-dry-run",
-        "`try --dry-run=server` with 100 ms for each round trip, against plain `try`: 50 objects",
+        "`try --dry-run=server` for 50 objects, in a live cluster that is 100 ms away",
         "kschedx try --dry-run=server --kubeconfig plain.far kubectl apply -f fifty.json",
         AtMost(ratio=2),
         beside="kschedx try --kubeconfig plain.far kubectl apply -f fifty.json",
+        against="the same without the dry run",
     ),
     Row(
         "why-yaml",
-        f"`why` for one pod from YAML, compared with JSON: {BUSY}",
+        f"`why` for one pod from YAML: {BUSY}",
         "kschedx why pending-1 -f large-1000.yaml",
         AtMost(ratio=4, memory_ratio=2),
         beside="kschedx why pending-1 -f large-1000.json",
+        against="the same from JSON",
     ),
     Row(
         "why-described",
-        f"`why` for one pod from `kubectl describe`, compared with JSON: {BUSY}",
+        f"`why` for one pod from `kubectl describe`: {BUSY}",
         "kschedx why pending-2 -f described-1000.txt",
         AtMost(ratio=3),
         beside="kschedx why pending-2 -f large-1000.json",
+        against="the same from JSON",
     ),
     Row(
         "why-described-growth",
-        "`why` for one pod from `kubectl describe`: 5,000 nodes, compared with 1,000",
+        f"`why` for one pod from `kubectl describe`: {LARGEST}",
         "kschedx why pending-2 -f described-5000.txt",
         AtMost(ratio=5),
         beside="kschedx why pending-2 -f described-1000.txt",
+        against="the same with 1,000 nodes",
     ),
     Row(
         "why-larger",
@@ -333,33 +335,35 @@ ROWS = (
     ),
     Row(
         "pending-different",
-        "the same pods for an agent: `mcp`, until `pending` has answered",
+        "`mcp` for those 300 pods, until its tool `pending` has answered",
         "kschedx mcp -f crowded.json",
     ),
     Row(
         "watch-different",
-        "the same pods as metrics: `watch`, until it has read the cluster once",
+        "`watch` for those 300 pods, until it has read the cluster once",
         "kschedx watch -f crowded.json --port 0",
     ),
     Row(
         "why-trace",
-        "`why` for a pod that needs 8 GPUs, with a move: Alibaba's trace, 1,523 nodes",
+        "`why` for a pod that needs 8 GPUs, with moves of pods: Alibaba's trace, 1,523 nodes",
         "kschedx why openb-pod-3129 -f trace.json",
         AtMost(megabytes=200),
     ),
     Row(
         "why-trace-all",
-        "`why` for all 200 pods that wait in that trace, compared with one pod",
+        "`why` for 200 Pending pods: Alibaba's trace, 1,523 nodes",
         "kschedx why -f trace.json",
         AtMost(ratio=3, megabytes=200),
         beside="kschedx why openb-pod-3129 -f trace.json",
+        against="`why` for one of them",
     ),
     Row(
         "why-daemon",
-        f"`why` for one pod of a DaemonSet, compared with an ordinary pod: {VARIED}",
+        f"`why` for one pod of a DaemonSet: {VARIED}",
         "kschedx why agent-0 -f full.json --complete",
         AtMost(ratio=1.5),
         beside="kschedx why urgent -f full.json --complete",
+        against="`why` for an ordinary pod",
     ),
     Row(
         "why-daemons",
@@ -368,7 +372,7 @@ ROWS = (
     ),
     Row(
         "why-daemonset",
-        f"`why` for that DaemonSet, with fixes: {VARIED}",
+        f"`why` for that DaemonSet: {VARIED}",
         "kschedx why ds/agent -n prod -f full.json --complete",
     ),
     Row(
@@ -392,6 +396,7 @@ ROWS = (
         "kschedx why pending-1 -f large-5000.json --scheduler legacy",
         AtMost(ratio=3),
         beside="kschedx why pending-1 -f large-5000.json",
+        against="the same with the default scheduler",
     ),
     Row(
         "why-volcano",
@@ -492,24 +497,26 @@ ROWS = (
     ),
     Row(
         "check-repository",
-        "`check --base-ref` of one of 100 releases of Flux, compared with a pipe from Helm",
+        "`check --base-ref` after a change to one of 100 HelmReleases of Flux",
         flux_repository.CHECK,
         AtMost(ratio=2),
         beside=flux_repository.FROM_PIPE,
+        against="rendering only that release, and `check` of it",
     ),
     Row(
         "try-helm",
-        "`try helm upgrade`, compared with Helm's own commands and `check` of their output",
+        "`try helm upgrade` for a small release: 10 live nodes",
         helm_release.TRY,
         AtMost(ratio=1.3),
         beside=helm_release.BY_HAND,
+        against="Helm's own commands, and `check` of their output",
     ),
     *platform_rows(),
-    *what_if_rows(),
+    *everyday_rows(),
     *(
         Row(
             f"growth-{nodes}",
-            f"growth: {nodes:,} nodes, {10 * nodes:,} pods",
+            f"{nodes:,} nodes, {10 * nodes:,} pods",
             f"kschedx why pending-1 -f large-{nodes}.json",
             AtMost(of_linear=1.3 if nodes > GROWTH[2] else None),
             nodes=nodes,

@@ -7,8 +7,9 @@ from pathlib import Path
 import pytest
 
 from benchmarks.bench import TERMINAL, Bench, NotMeasuredError, Used
+from benchmarks.page import page
 from benchmarks.rows import ROWS, Row
-from benchmarks.table import Measured, overview, plot, table, updated_page
+from benchmarks.tables import Measured, tables
 
 ROOT = Path(__file__).parents[1]
 
@@ -30,7 +31,7 @@ def test_a_row_is_measured_as_a_user_runs_it() -> None:
     header, _, row = answer.stdout.splitlines()
     assert header.split("|")[1].strip() == "work"
     assert row.split("|")[1].strip() == "`kschedx --version`"
-    assert 0 < float(row.split("|")[2]) < 60
+    assert 0 < float(row.split("|")[2].split()[0]) < 60
 
 
 def test_an_unknown_row_is_named() -> None:
@@ -45,23 +46,23 @@ def test_row_names_are_unique() -> None:
     assert len({row.work for row in ROWS}) == len(ROWS)
 
 
-def test_an_update_changes_only_the_measured_rows() -> None:
-    first, second, third = ROWS[:3]
-    old, new = Measured(Used(1, 1, 100)), Measured(Used(2, 2, 200))
-    page = f"Above\n\n{table({first: old, third: old})}\n\nBelow\n"
+def test_every_comparison_names_the_other_command() -> None:
+    compared = [row for row in ROWS if row.beside and not row.is_everyday]
 
-    updated = updated_page(page, {second: new, third: new})
-
-    assert updated == f"Above\n\n{table({first: old, second: new, third: new})}\n\nBelow\n"
+    assert [row.name for row in compared if not row.against] == []
 
 
-def test_an_update_reaches_the_short_table_for_users() -> None:
-    (row,) = (row for row in ROWS if row.name == "platform-1500-why")
-    page = f"{overview([])}\n\n{table({})}\n"
+def test_the_time_of_a_command_stands_once_on_the_page() -> None:
+    commands = dict.fromkeys(command for row in ROWS for command in (row.command, row.beside))
+    used = {command: Used(100 + number, 0.5, 50) for number, command in enumerate(commands)}
+    results = {
+        row: Measured(used[row.command], beside=row.beside and used[row.beside]) for row in ROWS
+    }
 
-    updated = updated_page(page, {row: Measured(Used(3.21, 3, 100))})
+    text = page(results, load=0)
 
-    assert "| not measured | 3.2 s" in updated.splitlines()[2]
+    assert {text.count(f" {used[row.command].seconds}.0 s") for row in ROWS if not row.nodes} == {1}
+    assert "| Would we survive the loss of this zone? (without fixes) " in text
 
 
 def test_a_command_in_a_terminal_is_measured_until_its_first_line(tmp_path: Path) -> None:
@@ -76,16 +77,15 @@ def test_a_command_in_a_terminal_is_measured_until_its_first_line(tmp_path: Path
 def test_growth_is_compared_with_a_straight_line() -> None:
     results = growth(9.0, 1.5, 2.0, 3.0, 7.5)  # 10, 500, 1000, 2000 and 3500 nodes
 
-    assert "1.00 of linear" in table(results)
-    assert "1.67 of linear" in table(results)
-    assert "1.3 of linear (missed)" in table(results)
-    assert len(plot(results).splitlines()) == 5
+    assert "| 1.00 (target 1.3) " in tables(results)["growth"]
+    assert "| 1.67 (target 1.3, missed) " in tables(results)["growth"]
 
 
 def test_unmeasured_row_shows_the_reason() -> None:
     (row,) = (row for row in ROWS if row.name == "why-large")
-    without_judge = table({row: Measured(Used(1, 1, 100), "needs oracle")})
+    without_judge = tables({row: Measured(Used(1, 1, 100), beside="needs oracle")})
 
-    assert "| 1.00 " in without_judge
-    assert "not measured: needs oracle" in without_judge
-    assert "not measured: exit code 4" in table({row: "exit code 4"})
+    assert "| 1.0 s " in without_judge["other"]
+    assert without_judge["comparisons"] == ""
+    assert "| needs oracle " in without_judge["failures"]
+    assert "| exit code 4 " in page({row: "exit code 4"}, load=0)

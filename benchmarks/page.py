@@ -1,0 +1,93 @@
+"""Writes the text of docs/benchmarks.md around the tables of results."""
+
+from __future__ import annotations
+
+import os
+import platform
+from datetime import date
+from pathlib import Path
+
+from benchmarks.bench import VERSION
+from benchmarks.tables import Results, tables
+
+IDLE_LOAD = 0.3
+"""The load of a machine that does nothing else."""
+PAGE = """\
+# Benchmarks
+
+This page says how long kschedx takes from start to exit, and how much memory it needs. Each
+command runs as a user would run it, with its text output. It also searches for fixes, unless its
+row says "without fixes", which stands for `--no-fixes`. The clusters are generated, and are read
+from a file unless the row says "live".
+
+All figures come from one run of `make bench` on {today}, with {machine}.{remark}
+
+A time is the median of the number of runs in its row, and slow commands ran only once. Shared
+virtual machines differ by a factor of two or more, also from one minute to the next. So expect
+other seconds on your machine, but similar ratios. A *target* is the most that the project wants a
+figure to be, and no target is in seconds.
+
+## Everyday questions
+
+The cluster is like a company's platform: nearly full nodes, Karpenter, a service mesh, autoscalers
+of pods, PodDisruptionBudgets and Argo CD. The larger one has ten times the nodes and pods, but the
+workload in question keeps its size. The peak memory and the runs are those of the larger cluster.
+
+{everyday}
+
+## Other work
+
+*Time* is how long you wait. *Processor time* is the work of all cores together, so it is higher
+where kschedx uses several. The peak memory is that of the largest process.
+
+{other}
+
+## Comparisons
+
+Two commands run in turns on the same input. The ratio is the time of the first divided by the time
+of the second, so 0.5 means that the first needs half as long.
+
+{comparisons}
+
+"The code of kube-scheduler" is a small program that runs kube-scheduler {version} for the same pod.
+"Only reading the cluster" is a `why` that has nothing to explain. The ratios for a live cluster
+vary most, because the API server runs on the same cores.
+
+## Growth with the size of the cluster
+
+This is `why` for one pod. If every further node cost the same, the times would lie on the straight
+line through those for 500 and 1,000 nodes. A ratio above 1 means that the time grows faster.
+
+{growth}
+
+[Decision 9](decisions/0009-nothing-is-compiled.md) says where the time goes, and
+[Testing](development/testing.md#speed) says how to measure it yourself.
+"""
+
+
+def page(results: Results, load: float) -> str:
+    """Return the page. `load` is how many other programs were running before the first row."""
+    by_name = tables(results)
+    busy = f" Other programs kept the machine busy (load {load:.1f}), so the times are too high."
+    text = PAGE.format(
+        remark=busy if load > IDLE_LOAD else "",
+        today=date.today(),
+        machine=_describe_machine(),
+        version=VERSION,
+        **by_name,
+    )
+    failures = by_name["failures"]
+    return f"{text}\n## What could not be measured\n\n{failures}\n" if failures else text
+
+
+def _describe_machine() -> str:
+    model = platform.processor() or platform.machine()
+    described = Path("/proc/cpuinfo")
+    if described.exists():
+        named = [line for line in described.read_text().splitlines() if "model name" in line]
+        model = named[0].partition(": ")[2] if named else model
+    memory = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES") / 1e9
+    return (
+        f"{os.cpu_count()} cores of {model}, {memory:.0f} GB of memory and "
+        f"Python {platform.python_version()}"
+    )
