@@ -6,7 +6,7 @@ import pytest
 
 from tests.changes.detection.changes import CHANGES, Change
 from tests.changes.detection.failing_clusters import ClusterFile, in_zones
-from tests.changes.detection.recordings import risks_of
+from tests.changes.detection.recordings import cluster_of, risks_of
 from tests.form import form_faults
 from tests.questions import ask
 from tests.replay.simulate.clusters import deployment
@@ -44,6 +44,21 @@ def test_a_drain_keeps_its_doubt_before_an_uncordon(fail_on):
 
     assert said.code == 1
     assert "no PodDisruptionBudgets were read" in Screen.of(said.out).rows["Unsure"]
+
+
+def test_pod_that_returns_after_a_failed_drain_is_no_lasting_harm():
+    script = (
+        "kubectl create pdb mysql-ha -n storage --selector=app=mysql --min-available=1; "
+        "kubectl drain mem-c1 --ignore-daemonsets --delete-emptydir-data --timeout=20s; "
+        "kubectl uncordon mem-c1"
+    )
+
+    screen = flat(ask("try", *cluster_of("1"), script).out)
+
+    assert screen.startswith("Stuck: ")
+    assert "StatefulSet storage/kafka drops from 3 to 2 Ready pods for about" in screen
+    assert "stays Pending" not in screen
+    assert "ends with 2 of 3" not in screen
 
 
 def _web(replicas):

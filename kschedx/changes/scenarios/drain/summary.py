@@ -51,7 +51,7 @@ class DrainSummarizer(Record, dict=True):
     end_state: DrainEndState
     """The harm that `run` does, plus the harm on later nodes if a stuck drain were unblocked."""
     effects: tuple[Effect, ...]
-    """The effects on workloads until the drain ends or gets stuck, over all orders of events."""
+    """The effects of the drain, or of its whole script, over all orders of events."""
     blockers: Blockers | None = None
     """What stops the drain; None if nothing does."""
 
@@ -270,11 +270,15 @@ class DrainSummarizer(Record, dict=True):
 
     def side_effects(self) -> Iterator[str]:
         """Yield clauses on harm of the drain that is not reported as a loss of Ready pods."""
-        already_reported = {
-            str(effect.workload) for effect in self.effects if effect.ends_with_fewer_pods
+        # `run` ends with a stuck drain, while `effects` include the rest of a script. There, an
+        # uncordon may give the pod a node again.
+        reported_or_placed = {
+            str(effect.workload)
+            for effect in self.effects
+            if effect.ends_with_fewer_pods or not effect.unplaced
         }
         with_pending_pods = (w.workload for w in self.run.workloads if w.pending)
-        unreported = [name for name in with_pending_pods if name not in already_reported]
+        unreported = [name for name in with_pending_pods if name not in reported_or_placed]
         if names := join_few_names(unreported):
             yield f"an evicted pod of {names} stays Pending"
 
@@ -310,7 +314,9 @@ class DrainSummarizer(Record, dict=True):
 
     def _harm_rows(self) -> Iterator[Row]:
         """Yield rows on losses beyond the stuck node, on lost data, and on reduced redundancy."""
-        effects_once_unblocked = effects_worse_than(self.end_state.effects, self.effects)
+        while_stuck = self.run.end_state.effects
+        later_effects = (effect for effect in self.end_state.effects if effect not in while_stuck)
+        effects_once_unblocked = effects_worse_than(later_effects, self.effects)
         yield from loss_rows(effects_once_unblocked, self._naming, "even with a fix, ")
 
         # In a plain drain, the user has accepted the loss of data with a flag of kubectl.
