@@ -73,7 +73,7 @@ def _describe_relapse(repetition: Repetition) -> str:
     if repetition.stop is not None:
         gets = "gets" if repetition.is_certain else "can get"
         fate = _NEW_POD_FATES[repetition.stop.code]
-        return f"the next rollout {gets} stuck, because a new pod {fate}"
+        return f"the next rollout {gets} stuck, because a new {repetition.stop.noun} {fate}"
     if not repetition.budgets:
         return "the drain of its next node takes it down"
     count = len(repetition.budgets)

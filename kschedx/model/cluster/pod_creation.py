@@ -105,6 +105,11 @@ class CreationRefusal(NotCreated, kw_only=True):
     reporter: Hidden[str] = ""
     """The workload whose controller made `report`; empty if it is the pod's own workload."""
 
+    @property
+    def refused_noun(self) -> str:
+        """What the controller cannot create, for a sentence such as "its new pod is refused"."""
+        return "pod"
+
     def with_container_at_fault(self, pod: Pod, container: str) -> Self:
         """Return a copy that records whether admission injected or changed the faulty container.
 

@@ -80,6 +80,10 @@ class QuotaRefusal(CreationRefusal, kw_only=True):
     is_miscounted: Hidden[bool] = False
     """Whether the quota's status overstates the usage, and the real usage would allow the pod."""
 
+    @property
+    def refused_noun(self) -> str:
+        return "ReplicaSet" if self.resource == REPLICA_SETS else "pod"
+
 
 def quota_refusals(
     pod: PodView,

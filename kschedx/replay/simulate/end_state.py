@@ -195,7 +195,7 @@ class EndState(Record, dict=True):
         if refusal and (
             isinstance(refusal, QuotaRefusal) or len(self._updated_pods) < self._wanted
         ):
-            return Stop(StopCode.REFUSED, reason=refusal.message)
+            return Stop(StopCode.REFUSED, reason=refusal.message, noun=refusal.refused_noun)
         unready = [live for live in pods if not live.ready]
         for live in unready:
             if obstacle := self._why_not_started(live):

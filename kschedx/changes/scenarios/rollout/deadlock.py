@@ -110,8 +110,7 @@ class DeadlockCause(Record, dict=True):
         stuck_pod = self.rollout.stuck_pod
         if refusal := next(rollout.refusals, None):
             rows = tuple(refusal_rows(refusal))
-            is_replica_set = isinstance(refusal, QuotaRefusal) and refusal.resource == REPLICA_SETS
-            symptom = f"its new {'ReplicaSet' if is_replica_set else 'pod'} is refused"
+            symptom = f"its new {refusal.refused_noun} is refused"
             return Summary(refusal_reason(refusal), rows, symptom=symptom)
         if stuck_pod is None and (seconds := rollout.controller.aborts_after) is not None:
             why = f"its new pods need more than {format_duration(seconds)} to become available"
