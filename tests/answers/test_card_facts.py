@@ -14,7 +14,7 @@ from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.neighbours import PodAntiAffinityConflict
 from kschedx.replay.engine.causes.room import InsufficientResource
 from tests.harms import fixes_of
-from tests.questions import answer_to
+from tests.questions import answer_to, ask
 from tests.replay.simulate.clusters import Raw, budget, deployment, pod, stateful_set
 from tests.replay.simulate.drains import ZONE, answer, pool, with_volumes
 from tests.screens import Screen
@@ -72,6 +72,12 @@ def test_users_are_those_of_one_node_and_the_bar_has_a_scale() -> None:
 
     assert found.has("Used by", "###", "3 of 4 cpu", "n1", "pod a", "pod b")
     assert "pod c" not in found.screen.rows["Used by"]
+
+
+def test_of_equally_full_nodes_the_users_are_those_of_other_workloads() -> None:
+    rows = Screen.of(ask("why", "deploy/web", "-f", "example:preempted").out).rows
+
+    assert rows["Used by"] == "Job batch/import (3 of 4 cpu on worker-2)"
 
 
 def test_only_user_of_a_node_has_no_bar() -> None:

@@ -358,7 +358,7 @@ def used_by_rows(shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
     nodes = (
         list(shortage.causes_by_resource[resource])
         if is_extended_resource(resource)
-        else [shortage.closest_node]
+        else [_node_for_holders(shortage, evidence)]
     )
     amount_by_holder = _requests_by_holder(nodes, resource, evidence)
     if not amount_by_holder:
@@ -384,6 +384,23 @@ def used_by_rows(shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
     yield (
         row if _are_holders_worth_showing(amount_by_holder, shortage, evidence) else row.as_detail()
     )
+
+
+def _node_for_holders(shortage: Shortage, evidence: Evidence) -> str:
+    """Return the closest node. Of equally close ones, prefer one that other workloads fill.
+
+    Users know that their own replicas take room, so such a node tells them less.
+    """
+    resource, closest = shortage.resource, shortage.closest_node
+    causes = shortage.causes_by_resource[resource]
+    if shortage.is_mixed or closest not in shortage.near_nodes:
+        return closest
+    for node in (closest, *shortage.near_nodes):
+        if causes[node].short_by() == causes[closest].short_by():
+            largest = _requests_by_holder([node], resource, evidence).most_common(1)
+            if largest and largest[0][0] != evidence.own_workload:
+                return node
+    return closest
 
 
 def _are_holders_worth_showing(
