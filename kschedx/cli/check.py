@@ -20,7 +20,7 @@ import typer
 
 from kschedx import __version__
 from kschedx.base.errors import EXIT_FINDING, KschedxError, UsageError
-from kschedx.base.words import printable
+from kschedx.base.words import format_count, printable
 from kschedx.cli.command_line import options_for_other_input
 from kschedx.cli.completion import complete_file
 from kschedx.cli.habits import hint_for_check_error, no_manifests_error
@@ -412,6 +412,9 @@ def _write_baseline(report: "CheckReport", path: str) -> "CheckReport":
 
     accepted = json.dumps(baseline.to_document(report.findings), indent=2) + "\n"
     write_snapshot_file([accepted.encode()], Path(path))
+    findings = format_count(len(report.findings), "finding")
+    option = f"--baseline {printable(shlex.quote(path))}"
+    sys.stderr.write(f"note: saved {findings} as accepted; later checks need {option}\n")
     return replace(report, findings=(), accepted=report.accepted + len(report.findings))
 
 

@@ -172,7 +172,10 @@ def test_exit_code_follows_the_findings_and_fail_on(
 
 
 def test_a_baseline_is_written_and_read(here: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    assert ask(capsys, "broken.yaml", "--write-baseline", "accepted.json")[0] == 0
+    code, _, err = ask(capsys, "broken.yaml", "--write-baseline", "accepted.json")
+    note = "note: saved 4 findings as accepted; later checks need --baseline accepted.json\n"
+    assert (code, err) == (0, note)
+
     code, out, _ = ask(capsys, "broken.yaml", "--baseline", "accepted.json")
 
     assert code == 0
