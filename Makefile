@@ -18,8 +18,8 @@
 PYTHON ?= python3
 VENV ?= .venv
 BASE ?= HEAD
-EXAMPLE ?= example:deadlock
-TRY ?= why sts/db -n prod -f $(EXAMPLE)
+EXAMPLE ?= example:idle
+TRY ?= why deploy/checkout -n shop -f $(EXAMPLE)
 
 export PIP_DISABLE_PIP_VERSION_CHECK = 1
 # Many tests start the command anew: compile it only once.

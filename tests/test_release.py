@@ -20,7 +20,7 @@ from kschedx import __version__
 from kschedx.model.snapshot.files.yaml_values import read_value
 from release.build import COMPLETION_LINK, PLATFORMS, ROOT, WHEELS, packages, single_file
 
-WHY: Final = ("why", "sts/db", "-n", "prod", "-f", "example:deadlock")
+WHY: Final = ("why", "deploy/checkout", "-n", "shop", "-f", "example:idle")
 HERE: Final = "linux-amd64"
 
 

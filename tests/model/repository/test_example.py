@@ -18,7 +18,9 @@ from tests.model.repository.trees import commit, git, needs_programs
 from tests.questions import ask
 
 ROOT = Path(__file__).parents[3]
-PAGES = [ROOT / "docs" / name for name in ("ci.md", "snapshots.md", "what-if.md")]
+PAGES = [
+    ROOT / name for name in ("README.md", "docs/ci.md", "docs/snapshots.md", "docs/what-if.md")
+]
 TRANSCRIPT = re.compile(r"^(```console\n\$ cd (\S+)\n\$ kschedx ([^\n]*)\n)(.*?)^```", re.M | re.S)
 
 # These commands need a commit or write a file, so they run in a copy of the example.
@@ -42,7 +44,8 @@ def transcript_in_a_copy(block):
         if "--base-ref" in block[2]:
             manifest = Path("examples/manifests/web.yaml")
             manifest.write_text(manifest.read_text().replace("app: web", "app: shop"))
-        return f"{block[1]}{ask(*shlex.split(block[2])).out}```"
+        said = ask(*shlex.split(block[2]))
+        return f"{block[1]}{said.err}{said.out}```"
 
 
 @pytest.mark.parametrize("path", PAGES, ids=lambda path: path.name)
