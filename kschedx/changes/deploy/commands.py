@@ -346,7 +346,7 @@ class EditObjects(ChangingCommand, kw_only=True):
         for item in self._find(named, kind, server):
             request.found_objects.append(item)
             name = ObjectName.of(item)
-            if server.fix_omits(name):
+            if server.fix_omits(name) or self._has_given_up(request):
                 continue
             try:
                 document = self.edit(server.document(item), item, server)
@@ -358,6 +358,14 @@ class EditObjects(ChangingCommand, kw_only=True):
                 request.doubts.extend(FieldTreatments(write, server.initial).doubts())
             except RefusedError as error:
                 request.refusals.append(error)
+
+    def _has_given_up(self, request: Request) -> bool:
+        """Return whether kubectl leaves the remaining objects alone.
+
+        Unlike the other verbs, `scale` ends at the first object that exists and cannot be scaled.
+        """
+        is_refused = any(error.code != "no-such-object" for error in request.refusals)
+        return self.verb == "scale" and is_refused
 
     def _send_untracked(
         self, named: RequestedObject, role: KindRole, server: ScriptServer, request: Request

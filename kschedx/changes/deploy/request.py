@@ -73,7 +73,7 @@ class Request(Record):
     deleted_owners: list[DeletedOwner] = field(default_factory=list)
     """The deleted untracked objects that may own pods or workloads."""
     refusals: list[KschedxError] = field(default_factory=list)
-    """The errors that kubectl would print. After each, it goes on with the other objects."""
+    """The errors that kubectl would print. Most verbs then go on with the other objects."""
     not_in_input_errors: list[KschedxError] = field(default_factory=list)
     """The "not found" errors for objects that may exist, because the input lacks their kind.
 

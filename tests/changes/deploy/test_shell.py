@@ -40,6 +40,14 @@ def test_generated_scripts_expand_as_in_bash():
     assert list(differences(200, "fixed")) == []
 
 
+@pytest.mark.parametrize(("first", "goes_on"), [("deploy/web", False), ("deploy/missing", True)])
+def test_scale_goes_on_after_a_missing_object_but_not_after_a_refusal(first, goes_on):
+    said = tried(f"kubectl scale {first} sts/db --current-replicas=3 --replicas=2")
+
+    assert ("still changes StatefulSet prod/db" in said.out) is goes_on
+    assert goes_on or "has 2 replicas, and not 3" in said.err
+
+
 def test_damaged_scripts_are_read_or_refused():
     for draw in map(Random, range(100)):
         with suppress(KschedxError):
