@@ -345,7 +345,7 @@ _WORKLOADS: Final[Mapping[str, Rules]] = {
     "batch/v1/CronJob": (_HAS_SPEC, Required("spec.jobTemplate.spec"), Length("metadata.name", 52)),
     "batch.v1.CronJobSpec": (
         TextRule("schedule", formats.SCHEDULE),
-        TextRule("timeZone", formats.TIME_ZONE),
+        TextRule("timeZone", formats.TIME_ZONE, may_be_empty=False),
         *_not_negative("failedJobsHistoryLimit startingDeadlineSeconds successfulJobsHistoryLimit"),
     ),
     "policy.v1.PodDisruptionBudgetSpec": (
@@ -435,7 +435,7 @@ _NETWORKS: Final[Mapping[str, Rules]] = {
     "networking.k8s.io/v1/Ingress": (_HAS_SPEC,),
     "networking.v1.IngressSpec": (
         Required("rules", when="!defaultBackend"),
-        TextRule("ingressClassName", DNS_SUBDOMAIN),
+        TextRule("ingressClassName", DNS_SUBDOMAIN, may_be_empty=False),
         TextRule("rules.*.host", formats.HOST),
     ),
     "networking.v1.IngressTLS": (
@@ -450,7 +450,8 @@ _NETWORKS: Final[Mapping[str, Rules]] = {
     "networking.v1.IngressBackend": (OneOf("resource service"),),
     "networking.v1.IngressServiceBackend": (
         Required("name"),
-        TextRule("name", DNS_LABEL),
+        TextRule("name", formats.SERVICE_NAME, until=35),
+        TextRule("name", DNS_LABEL, since=36),
         Required("port"),
     ),
     "networking.v1.ServiceBackendPort": (
