@@ -1,6 +1,9 @@
 """The server refuses the slips that real ones have refused, and no others."""
 
+import json
+
 import pytest
+import yaml
 
 from kschedx.model.api.release import NEWEST_MINOR, OLDEST_MINOR
 from kschedx.replay.apiserver.broken_rules import broken_rules
@@ -10,6 +13,7 @@ from kschedx.replay.apiserver.write import schema_in
 from tests.case_files import FIXTURES
 from tests.judges.slips import compare, deployed
 from tests.judges.slips.cases import cases
+from tests.questions import ask
 from tests.replay.apiserver.combinations import ACCEPTED, REFUSED
 
 MOST_MISSED = 0.02
@@ -52,6 +56,38 @@ def test_a_real_server_has_confirmed_each_row_of_the_table(recorded):
     rows = [("", rule) for rule in METADATA_RULES]
     rows += [(name, rule) for name, rules in RULES.items() for rule in rules]
     assert [row for row in rows if id(row[1]) not in confirmed] == []
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        'CronJob report: spec.timeZone = ""',
+        'Ingress web: spec.ingressClassName = ""',
+        'Ingress web: spec.rules[0].http.paths[0].backend.service.name = "1a"',
+    ],
+)
+def test_slip_is_refused_in_the_releases_that_refuse_it(recorded, name):
+    releases = recorded["releases"]
+
+    refusing = [minor for minor in releases if compare.problems(cases()[name], minor)]
+
+    assert refusing == recorded["refused"][name]
+
+
+@pytest.mark.parametrize("field", ["requests", "limits"])
+def test_amount_that_is_no_quantity_is_refused_with_its_fixes(field, tmp_path):
+    objects = yaml.load_all(deployed.APP.read_text(), yaml.SafeLoader)
+    app = next(item for item in objects if item["kind"] == "Deployment")
+    resources = app["spec"]["template"]["spec"]["containers"][0]["resources"]
+    resources["requests"]["memory"] = "100Gi"
+    resources[field]["memory"] = "150%"
+    (tmp_path / "app.json").write_text(json.dumps(app))
+    cluster = str(FIXTURES / "slips" / "app" / "cluster.json.gz")
+
+    said = ask("check", "-f", cluster, "-n", "app", str(tmp_path / "app.json"))
+
+    assert (said.code, said.err) == (1, "")
+    assert f"resources.{field}.memory" in said.out
 
 
 def test_try_and_check_refuse_the_slips_in_a_deployed_app():

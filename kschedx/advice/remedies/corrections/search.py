@@ -49,6 +49,7 @@ from kschedx.model.api.core import Namespace
 from kschedx.model.api.field_paths import Path, field_at, is_list_step
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
+from kschedx.model.api.quantity import is_quantity
 from kschedx.model.api.validation import format_path
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.existing_names import MAY_BE_REFUSED
@@ -326,7 +327,10 @@ class _Search(Record):
             resource = part.path[-1]
             limit_path = (*part.path[:-2], "limits", resource)
             limit = ChangePart(part.write, part.line, limit_path)
-            if limit.new and raised_limits({resource: part.new}, {resource: limit.new}):
+            # The write is refused, so either value may be no quantity at all.
+            if not (is_quantity(part.new) and is_quantity(limit.new)):
+                continue
+            if raised_limits({resource: part.new}, {resource: limit.new}):
                 correction = FieldCorrection(part.name, part.line, limit_path, part.new)
                 yield ReplacedPart(limit, (correction,))
 
