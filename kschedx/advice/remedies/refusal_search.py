@@ -60,6 +60,7 @@ from kschedx.changes.detection.result import AssessmentOptions
 from kschedx.changes.scenarios.pending_pod import evidence_of
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.diagnosis.explain.evidence import Evidence, Subject, workload_evidence
+from kschedx.diagnosis.explain.forecasts.priority_claim import deserves_priority
 from kschedx.diagnosis.explain.investigation import Investigation, investigate
 from kschedx.diagnosis.rows.row import Label, Row, result_row
 from kschedx.model.api.core import Namespace, ServiceAccount
@@ -68,7 +69,7 @@ from kschedx.model.api.scheduling import PriorityClass
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.named_objects import KINDS_BY_REFUSAL_CODE, NO_SERVICE_ACCOUNT
-from kschedx.model.cluster.ownership import Owner, pods_of
+from kschedx.model.cluster.ownership import Owner, is_one_per_node, pods_of
 from kschedx.model.cluster.pod_creation import CreationRefusal
 from kschedx.model.cluster.quotas import QuotaRefusal, counted_resource, next_quota_refusals
 from kschedx.model.cluster.round_amounts import round_up
@@ -520,6 +521,12 @@ class RefusalSolver(Solver[_Trial]):
         scheduler = self._plane.scheduler_for(self._pod)
         results = solve_pod(evidence.attempt, evidence.cluster, scheduler, hints, Review())
         fixes = [fix for fix in results if not fix.harm]
+        pod, snapshot = evidence.pod, evidence.snapshot
+        if not (
+            is_one_per_node(pod) or deserves_priority(pod, snapshot, None, waits_for_old_pods=False)
+        ):
+            # The card would not show a higher priority, so that must not displace the other steps.
+            fixes.sort(key=lambda fix: fix.remedy_kind is RemedyKind.PRIORITY)
         if scaling:
             cluster = evidence.cluster
             pool_changes = karpenter_pool_fixes(

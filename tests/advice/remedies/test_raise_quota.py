@@ -51,3 +51,18 @@ def test_quota_covers_all_workloads_of_a_change():
     fix = applied([NODE, quota({"requests.cpu": "500m"})], web[0], api[0]).fix("raise-quota")
 
     assert (fix.action.endswith("to 5000m"), fix.is_complete) == (True, True)
+
+
+def test_pods_that_then_fit_no_node_get_a_node_and_not_a_priority():
+    high = {
+        "apiVersion": "scheduling.k8s.io/v1",
+        "kind": "PriorityClass",
+        "metadata": {"name": "high"},
+        "value": 1000,
+    }
+    full = [node("n1", "4"), high, *deployment("other", "1", *["n1"] * 4)]
+
+    card = why([*full, quota({"requests.cpu": "4"}), *without_pods("web", 3)])
+
+    assert card.shown[0].codes == "raise-quota+add-node"
+    assert "raise-priority" not in card.mentioned
