@@ -120,7 +120,7 @@ def _of_edits(fix: Fix, wording: Wording) -> Fix:
         *(Row(Label.HARM, text) for text in drawbacks),
         *action_notes,
         *(fix.source_step.notes if fix.source_step else ()),
-        *(row for edit in fix.edits for row in edit.rows(wording)),
+        *_edit_rows(fix, wording),
         *_update_policy_rows(fix, wording),
         *step_consequence_rows(lasting_steps, wording),
         *_git_rows(fix, diffs),
@@ -129,6 +129,16 @@ def _of_edits(fix: Fix, wording: Wording) -> Fix:
     steps, node_rows = with_node_commands(list(joined_steps), fix.edits, wording)
     fix = replace(fix, steps=_with_cron_job_run(steps, wording))
     return fix.with_description(action, (*rows, *node_rows))
+
+
+def _edit_rows(fix: Fix, wording: Wording) -> list[Row]:
+    """Return the rows of the edits, each once. Several edits may need the same people's consent."""
+    rows: dict[tuple[Label, str], Row] = {}
+    for edit in fix.edits:
+        for row in edit.rows(wording):
+            if rows.setdefault((row.label, row.text), row).is_detail:
+                rows[row.label, row.text] = row
+    return list(rows.values())
 
 
 def _with_pool_selector(fix: Fix, wording: Wording) -> tuple[Fix, Edits]:

@@ -2,7 +2,9 @@
 
 import pytest
 
-from tests.advice.cards import in_why_and_try, of_new_workload, why
+from tests.advice.cards import Card, in_why_and_try, of_new_workload, output_of, why
+from tests.judges.plans.answers import KINDS_FOR_NODES
+from tests.judges.plans.generate import full_cluster, objects
 from tests.replay.simulate.clusters import deployment, node
 
 
@@ -26,3 +28,12 @@ def test_max_pods_is_not_raised_where_addresses_are_the_limit(pool):
 
     assert card.shown
     assert "raise-max-pods" not in card.mentioned
+
+
+def test_fix_with_two_edits_of_nodes_asks_their_owner_once():
+    crowded = objects(full_cluster("20270104/79", KINDS_FOR_NODES))
+
+    fix = Card.of(output_of(crowded, "why", "deploy/waits3", "-o", "json")).shown[0]
+
+    assert fix.codes == "raise-max-pods+add-node"
+    assert fix.text.count("whoever runs the nodes") == 1
