@@ -78,6 +78,10 @@ class Person:
             elif label == "Check" and "REVISION:" in flat(" ".join(lines)):
                 history = paste(lines[:1], self.delivery.folder)
                 self._revision = working_revision(history, self.delivery.releases)
+        # The screen has no row for the last step, if that is to apply what was about to be applied.
+        messages = [step["message"] for steps in self._by_hand for step in steps]
+        if self._must_apply and messages == ["apply the manifests"]:
+            self._by_hand = []
         if self._by_hand and fix and fix.commands:
             raise CannotMakeError(f"no row says to {self._by_hand[0][0]['message']}")
         for steps in self._by_hand:  # the action says it all

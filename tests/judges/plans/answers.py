@@ -45,10 +45,13 @@ def planned_moves(seed: str) -> int | None:
 def planned_nodes(seed: str) -> int | None:
     """Return the number of nodes that kschedx adds for the waiting pods of several workloads.
 
-    Return None if the workload in question needs fewer, so that other pods keep waiting.
+    Return None if the workload in question needs fewer, so that other pods keep waiting, or if no
+    fix only adds nodes.
     """
     cluster = full_cluster(seed, KINDS_FOR_NODES)
     fix = _first_fix(cluster, "add-node")
+    if fix is None:
+        return None
     waiting = sum(each.nodes.count("") for each in cluster.workloads)
     assert fix["placedCount"] == fix["waitingCount"]
     is_for_all = fix["placedCount"] + fix["otherPlacedCount"] == waiting
