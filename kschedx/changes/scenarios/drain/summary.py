@@ -272,10 +272,11 @@ class DrainSummarizer(Record, dict=True):
         """Yield clauses on harm of the drain that is not reported as a loss of Ready pods."""
         # `run` ends with a stuck drain, while `effects` include the rest of a script. There, an
         # uncordon may give the pod a node again.
+        unplaced = {effect.owner for effect in self.run.end_state.effects if effect.unplaced}
         reported_or_placed = {
             str(effect.workload)
             for effect in self.effects
-            if effect.ends_with_fewer_pods or not effect.unplaced
+            if effect.ends_with_fewer_pods or (effect.owner in unplaced and not effect.unplaced)
         }
         with_pending_pods = (w.workload for w in self.run.workloads if w.pending)
         unreported = [name for name in with_pending_pods if name not in reported_or_placed]
