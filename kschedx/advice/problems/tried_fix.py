@@ -50,11 +50,11 @@ from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.changes.verdicts.risk import Risk, RiskCode
 from kschedx.changes.verdicts.same_risk import grouped_risks, shared_clause
 from kschedx.diagnosis.rows.effects import effect_workload_name
-from kschedx.diagnosis.rows.outcomes import both_or_all
+from kschedx.diagnosis.rows.outcomes import Dip, both_or_all
 from kschedx.diagnosis.rows.row import Label, Row, result_row
 from kschedx.model.api.json_patch import Operation
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.workloads.rollable import strategy_of
+from kschedx.model.api.workloads.rollable import Rollable, strategy_of
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.ownership import is_custom_workload, template_owner
 from kschedx.model.cluster.printed_commands import kubectl
@@ -123,13 +123,30 @@ class TriedFix(Record, dict=True):
 
         # Without an outcome, `with_price` estimates the dip in Ready pods from the strategy.
         priced = with_price(replace(candidate, outcome=None), self._wording)
-        dips = priced.dips
-        if tried.owner in goal.run.world.subjects:
-            # The change rolls the workload out, and the simulation may show a deeper dip.
-            lowest = tried.run.result.reader.effect(tried.owner).lowest.min
-            dips = tuple(replace(dip, lowest=min(dip.lowest, lowest)) for dip in dips)
+        dips = self._dips_with_change(priced.dips)
         still_at_risk = sum(risk.code is goal.risk.code for risk in tried.risks)
         return replace(priced, outcome=candidate.outcome, dips=dips, still_at_risk=still_at_risk)
+
+    def _dips_with_change(self, estimated: tuple[Dip, ...]) -> tuple[Dip, ...]:
+        """Correct the dips that were estimated for the workload as it is before the change."""
+        tried = self.tried
+        if tried.owner not in tried.goal.run.world.subjects:
+            return estimated
+        effect = tried.run.result.reader.effect(tried.owner)
+        workload = tried.run.world.store.workloads.get(tried.owner)
+        ready = effect.after.min
+        if (
+            tried.goal.risk.code is RiskCode.NO_ROLLOUT
+            and isinstance(workload, Rollable)
+            and any(edit.changes_strategy for edit in self._edits)
+            and effect.before not in (0, ready)
+        ):
+            # The change scales the workload, and the next rollout starts from that number of pods.
+            lowest = workload.ready_pods_kept(ready, None)
+            dip = Dip(key_of(workload), ready, lowest, has_more=False, in_rollout=True)
+            return (dip,) if lowest < ready else ()
+        # The change rolls the workload out, and the simulation may show a deeper dip.
+        return tuple(replace(dip, lowest=min(dip.lowest, effect.lowest.min)) for dip in estimated)
 
     @cached_property
     def _parts(self) -> list[TriedFix]:

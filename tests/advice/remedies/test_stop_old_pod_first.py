@@ -2,6 +2,7 @@
 
 from tests.advice.cards import in_why_and_try, of_cell, of_release, output_of
 from tests.advice.objects import with_container
+from tests.questions import ask
 from tests.replay.simulate.clusters import cluster, deployment, node
 from tests.replay.simulate.stuck_restarts import TWO_NODES, fix_with, restart_report
 
@@ -64,3 +65,9 @@ def test_surge_is_not_blamed_if_the_larger_replicas_would_not_fit_without_it():
 
     assert screen.startswith("Stuck")
     assert "extra pod" not in " ".join(screen.split())
+
+
+def test_drop_in_the_next_rollout_starts_from_the_new_number_of_replicas():
+    screen = ask("simulate-upgrade", "deploy/web", "--replicas=6", "-f", "example:upgrade").out
+
+    assert "prod/web drops from 6 to 5 Ready pods during the rollout" in screen
