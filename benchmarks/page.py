@@ -22,7 +22,7 @@ from a file unless the row says "live".
 
 All figures come from one run of `make bench` on {today}, with {machine}.{remark}
 
-A time is the median of the number of runs in its row, and slow commands ran only once. Shared
+A time is the median of a command's runs, and the column *runs* says how many there were. Shared
 virtual machines differ by a factor of two or more, also from one minute to the next. So expect
 other seconds on your machine, but similar ratios. A *target* is the most that the project wants a
 figure to be, and no target is in seconds.
@@ -32,20 +32,23 @@ figure to be, and no target is in seconds.
 The cluster is like a company's platform: nearly full nodes, Karpenter, a service mesh, autoscalers
 of pods, PodDisruptionBudgets and Argo CD. The larger one has ten times the nodes and pods, but the
 workload in question keeps its size. The peak memory and the runs are those of the larger cluster.
+[Which command?](reference/commands.md#which-command) has the commands for such questions.
 
 {everyday}
 
 ## Other work
 
 *Time* is how long you wait. *Processor time* is the work of all cores together, so it is higher
-where kschedx uses several. The peak memory is that of the largest process.
+where kschedx uses several. The peak memory is that of the largest process. The clusters were made
+for their rows, so two of the same size can differ in what their pods ask for.
 
 {other}
 
 ## Comparisons
 
 Two commands run in turns on the same input. The ratio is the time of the first divided by the time
-of the second, so 0.5 means that the first needs half as long.
+of the second, so 0.5 means that the first needs half as long. Where a row says so, the peak memory
+is compared instead.
 
 {comparisons}
 
