@@ -30,6 +30,10 @@ class Question(NamedTuple):
     def digest(self) -> str:
         """A name that changes with the question, and with any file that it reads."""
         words = [_digest_of_path(word) or word for word in self.arguments]
+        # Relative paths, such as the chart "new", mean other files in each working directory.
+        is_checkout = Path(self.folder, ".git").exists()
+        if self.folder != "." and not is_checkout:
+            words.append(_digest_of_path(self.folder))
         return hashlib.sha256(json.dumps([words, self.input]).encode()).hexdigest()
 
 

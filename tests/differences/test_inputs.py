@@ -67,3 +67,14 @@ def test_repository_is_checked_at_each_commit_that_changes_a_manifest(tmp_path):
 )
 def test_new_tag_replaces_the_tag_and_the_digest(image, expected):
     assert with_new_tag(image) == expected
+
+
+def test_upgrades_of_two_charts_do_not_share_a_cached_answer(tmp_path):
+    for name in ("web", "db"):
+        (tmp_path / "inputs" / name / "new").mkdir(parents=True)
+        (tmp_path / "inputs" / name / "new" / "Chart.yaml").write_text(f"name: {name}")
+
+    (_, first), (_, second) = questions_about(tmp_path / "inputs", tmp_path)
+
+    assert first.arguments == second.arguments
+    assert first.digest != second.digest
