@@ -18,7 +18,6 @@ from typing import Any, Final, cast
 
 from kschedx.advice.candidate import Candidate, steps_for_edits
 from kschedx.advice.edits.added_nodes import AddNode
-from kschedx.advice.edits.availability import SetScalerLimits
 from kschedx.advice.edits.creation import FILL_IN_VALUES, ProvideKeys
 from kschedx.advice.edits.drains import (
     AddDrainOptions,
@@ -36,6 +35,7 @@ from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.fix import Fix
 from kschedx.advice.prices import with_price
 from kschedx.advice.problems.same_cause import joint_fix
+from kschedx.advice.problems.trial_rows import added_harm_rows, result_rows
 from kschedx.advice.remedies.drains.node_steps import with_drain_commands
 from kschedx.advice.repetition import Occasion, Repetition
 from kschedx.advice.trials.goal import Goal, SimulatedTrial
@@ -43,15 +43,13 @@ from kschedx.advice.trials.next_drain import repeat_drain
 from kschedx.advice.trials.next_rollout import repeat_rollout
 from kschedx.advice.wording.fixes import describe_candidate, wording_for
 from kschedx.base.record import Record, cached_property, replace
-from kschedx.base.words import format_count, inflect, join_few_names, join_names
+from kschedx.base.words import join_names
 from kschedx.changes.detection.runs import as_script_run
 from kschedx.changes.scenarios.drain.damage import long_grace_period_rows
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
-from kschedx.changes.verdicts.risk import Risk, RiskCode
-from kschedx.changes.verdicts.same_risk import grouped_risks, shared_clause
-from kschedx.diagnosis.rows.effects import effect_workload_name
-from kschedx.diagnosis.rows.outcomes import Dip, both_or_all
-from kschedx.diagnosis.rows.row import Label, Row, result_row
+from kschedx.changes.verdicts.risk import RiskCode
+from kschedx.diagnosis.rows.outcomes import Dip
+from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.json_patch import Operation
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.rollable import Rollable, strategy_of
@@ -70,21 +68,8 @@ from kschedx.replay.simulate.outcome import Outcome
 
 _LONG_SECONDS: Final = 120
 """A fix states a drain's duration above this only if it can say where the time comes from."""
-_MAX_HARM_ROWS: Final = 2
-"""The most rows on added risks that a fix shows without --details."""
 _RISKS_IN_OUTCOME: Final = (RiskCode.LOSS, RiskCode.OUTAGE, RiskCode.PREEMPTION, RiskCode.DATA_LOSS)
 """The risks that the rows on the outcome of a stuck rollout or drain report anyway."""
-_RESULT_TEMPLATES: Final = {
-    RiskCode.STUCK: "{name} gets its pods",
-    RiskCode.LOSS: "{name} ends with {after}",
-    RiskCode.OUTAGE: "{name} keeps {lowest}",
-    RiskCode.REMOVED: "{name} keeps its pods",
-    RiskCode.NO_RESTART: "{name} could replace its pods",
-    RiskCode.PREEMPTION: "no pod of {name} is preempted",
-    RiskCode.UNDONE: "nothing takes the replicas of {name} back",
-    RiskCode.NO_ROLLOUT: "its next rollout completes",
-}
-"""For each kind of risk, the sentence that says that a fix has removed it."""
 _NOT_NEEDED_BY_NEW_PODS: Final = (
     AddDrainOptions,
     BeforeDrain,
@@ -488,91 +473,6 @@ def _in_working_order(fix: Fix) -> Fix:
         return not comes_first, step.code != MovePod.code, step.code not in needed_codes
 
     return replace(fix, steps=tuple(sorted(fix.steps, key=rank)))
-
-
-def result_rows(tried: SimulatedTrial) -> Iterator[Row]:
-    """Yield the rows that say that the risk is gone, and what becomes of the other workloads."""
-    goal = tried.goal
-    text = _describe_result(tried)
-    keys_of_others = {
-        risk.key
-        for risk in goal.known_risks
-        if risk.code is goal.risk.code and risk.workload != goal.risk.workload and risk.workload
-    }
-    helped = len(keys_of_others - {risk.key for risk in tried.risks})
-    not_helped = len(keys_of_others) - helped
-    if helped and not not_helped and goal.risk.code is RiskCode.NO_RESTART:
-        text = f"{both_or_all(helped + 1)} workloads could get new pods"
-    elif helped:
-        verb = inflect(helped, "is", "are")
-        text += f", and {format_count(helped, 'more workload')} {verb} helped"
-    yield result_row(text)
-    if placed := tried.outcome.others_placed:
-        yield Row(Label.RESULT, f"also schedules {join_few_names(placed)}", is_replayed=True)
-    if not_helped:
-        yield Row(
-            Label.NOTE,
-            f"{format_count(not_helped, 'other workload')} still "
-            f"{inflect(not_helped, 'has', 'have')} that risk",
-        )
-
-
-def _describe_result(tried: SimulatedTrial) -> str:
-    """Return what the fix does for the workload at risk, such as "web keeps 2 Ready pods"."""
-    goal = tried.goal
-    effect = tried.run.result.reader.effect(goal.owner)
-    # New limits only stop the autoscaler from undoing the user's scaling. They save no pod.
-    changes_scaler = isinstance(tried.trial.edits[0], SetScalerLimits)
-    template = _RESULT_TEMPLATES[RiskCode.UNDONE if changes_scaler else goal.risk.code]
-    if goal.cron_job(goal.owner):
-        return f"the next Job of {goal.risk.workload} starts"
-    return template.format(
-        name=effect_workload_name(effect),
-        after=format_count(effect.after.min, "Ready pod"),
-        lowest=format_count(effect.lowest.min, "Ready pod"),
-    )
-
-
-def added_harm_rows(
-    tried: SimulatedTrial, reported: Sequence[RiskCode] = (), repetition: Repetition | None = None
-) -> Iterator[Row]:
-    """Yield rows on the risks that the change has only with the fix.
-
-    Risks are left out if other rows show them: those with a code in `reported`, and a stuck next
-    rollout that `repetition` has found.
-    """
-    known = {risk.key for risk in (*tried.goal.known_risks, *tried.goal.without_edits.risks)}
-    added = [risk for risk in tried.risks if risk.key not in known and risk.code not in reported]
-    if repetition and repetition.stop:
-        next_rollout_risk = RiskCode.NO_ROLLOUT, tried.outcome.workload
-        added = [risk for risk in added if (risk.code, risk.workload) != next_rollout_risk]
-
-    milder_losses = [risk for risk in added if _is_remainder_of_loss(risk, tried.goal)]
-    for risk in milder_losses:
-        added.remove(risk)
-        if risk.workload == tried.goal.risk.workload:
-            yield Row(Label.NOTE, f"it is still {risk.note}")
-
-    clauses = [f"the rollout of {owner} would get stuck" for owner in tried.newly_stuck_workloads]
-    clauses += dict.fromkeys(map(shared_clause, grouped_risks(added)))
-    hidden_count = len(clauses) - _MAX_HARM_ROWS
-    if hidden_count > 0:
-        clauses[_MAX_HARM_ROWS - 1] += f", and it adds {format_count(hidden_count, 'more risk')}"
-    for index, clause in enumerate(clauses):
-        yield Row(Label.HARM, clause, is_detail=index >= _MAX_HARM_ROWS, is_replayed=True)
-
-
-def _is_remainder_of_loss(risk: Risk, goal: Goal) -> bool:
-    """Return whether a risk is a temporary outage that remains of a lasting loss of pods.
-
-    The workload loses pods without the fix. If the outage is no deeper, the fix adds no harm.
-    """
-    if risk.code is not RiskCode.OUTAGE or risk.effect is None:
-        return False
-    losses = (
-        known.effect for known in goal.known_risks if known.key == (RiskCode.LOSS, risk.workload)
-    )
-    return any(loss and loss.lowest.min <= risk.effect.lowest.min for loss in losses)
 
 
 def _pod_for_steps(stuck: StuckRollout, edits: Edits) -> Pod:

@@ -9,14 +9,14 @@ A `Goal` stands for the risk that a fix must remove, and simulates sets of edits
 refusal has a `need` only if the quota is full. `_outcome(())` is the result without any edit.
 """
 
-from collections.abc import Container, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain
 from typing import Any, Final, cast
 
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.corrections import CorrectValue
-from kschedx.advice.edits.creation import CorrectServiceAccount, Resume, SetResources
+from kschedx.advice.edits.creation import CorrectServiceAccount, Resume
 from kschedx.advice.edits.edit import (
     Edit,
     Edits,
@@ -27,17 +27,15 @@ from kschedx.advice.edits.edit import (
     remedy_kind_of,
 )
 from kschedx.advice.edits.manual import ManualStep
-from kschedx.advice.edits.nodes import NodeEdit
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.edits.workloads import RaiseQuota, ReduceReplicas, SetStrategy
 from kschedx.advice.harm import forbidden_reason
 from kschedx.advice.prices import with_price_and_context
-from kschedx.advice.remedies.autoscaler.pools import adds_autoscaled_node, karpenter_pool_fixes
 from kschedx.advice.remedies.diagnosis_steps.proposals import Proposals
 from kschedx.advice.remedies.lower_request import lower_request_without_surge
 from kschedx.advice.remedies.node_search.edit_sets import is_fixable
-from kschedx.advice.remedies.node_search.search import Hints, solve_pod
 from kschedx.advice.remedies.raise_quota import count_pods_needing_quota
+from kschedx.advice.remedies.second_step import edited_field, second_step_fixes
 from kschedx.advice.remedies.stop_old_pod_first import leaner_strategies
 from kschedx.advice.remedies.table import remedies
 from kschedx.advice.remedies.take_back_culprit import edits_to_take_back
@@ -59,8 +57,7 @@ from kschedx.changes.detection.detectors.stuck import stuck_workload_risk
 from kschedx.changes.detection.result import AssessmentOptions
 from kschedx.changes.scenarios.pending_pod import evidence_of
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
-from kschedx.diagnosis.explain.evidence import Evidence, Subject, workload_evidence
-from kschedx.diagnosis.explain.forecasts.priority_claim import deserves_priority
+from kschedx.diagnosis.explain.evidence import Subject, workload_evidence
 from kschedx.diagnosis.explain.investigation import Investigation, investigate
 from kschedx.diagnosis.rows.row import Label, Row, result_row
 from kschedx.model.api.core import Namespace, ServiceAccount
@@ -69,7 +66,7 @@ from kschedx.model.api.scheduling import PriorityClass
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.named_objects import KINDS_BY_REFUSAL_CODE, NO_SERVICE_ACCOUNT
-from kschedx.model.cluster.ownership import Owner, is_one_per_node, pods_of
+from kschedx.model.cluster.ownership import Owner, pods_of
 from kschedx.model.cluster.pod_creation import CreationRefusal
 from kschedx.model.cluster.quotas import QuotaRefusal, counted_resource, next_quota_refusals
 from kschedx.model.cluster.round_amounts import round_up
@@ -359,7 +356,7 @@ class RefusalSolver(Solver[_Trial]):
         )
         for edit in new_edits:
             of_same_field = [
-                other for other in trial.edits if _edited_field(other) == _edited_field(edit)
+                other for other in trial.edits if edited_field(other) == edited_field(edit)
             ]
             last_edit = edit
             if of_same_field:
@@ -490,7 +487,7 @@ class RefusalSolver(Solver[_Trial]):
         if outcome.not_checked or edits[0].changes_strategy or not is_fixable(evidence.attempt):
             return ()
 
-        fixes = self._fixes_for_pending_pod(evidence, edits)
+        fixes = second_step_fixes(evidence, edits, self._plane, self._cluster)
         combinations = (self._combine_steps(edits, fix.edits) for fix in fixes[:_MAX_SECOND_STEPS])
         combined = next(filter(None, combinations), ())
         second_step = combined[len(edits) :]
@@ -500,41 +497,6 @@ class RefusalSolver(Solver[_Trial]):
             if new_node is not None:
                 self._other_second_steps.append(_Trial((*edits, *new_node), second_step=new_node))
         return combined
-
-    def _fixes_for_pending_pod(self, evidence: Evidence, first_step: Edits) -> list[Candidate]:
-        """Return the harmless fixes for a pod that is Pending in the simulation of `first_step`."""
-        proposals = Proposals(investigate(replace(evidence, planned=True)))
-        scaling = self._plane.autoscaling
-        autoscaler = scaling and scaling.model_for(self._cluster)
-
-        def allows(edits: Edits) -> bool:
-            fields = set(map(_edited_field, edits))
-            changes_other_fields = fields.isdisjoint(map(_edited_field, first_step))
-            can_be_made = all(_edits_real_object(edit, self._cluster.nodes) for edit in edits)
-            if autoscaler:
-                can_be_made &= not any(
-                    adds_autoscaled_node(autoscaler, edit, self._cluster) for edit in edits
-                )
-            return changes_other_fields and can_be_made and proposals.proposer.allows(edits)
-
-        hints = Hints(proposals.edits, allows, oversized_resources=evidence.oversized_resources)
-        scheduler = self._plane.scheduler_for(self._pod)
-        results = solve_pod(evidence.attempt, evidence.cluster, scheduler, hints, Review())
-        fixes = [fix for fix in results if not fix.harm]
-        pod, snapshot = evidence.pod, evidence.snapshot
-        if not (
-            is_one_per_node(pod) or deserves_priority(pod, snapshot, None, waits_for_old_pods=False)
-        ):
-            # The card would not show a higher priority, so that must not displace the other steps.
-            fixes.sort(key=lambda fix: fix.remedy_kind is RemedyKind.PRIORITY)
-        if scaling:
-            cluster = evidence.cluster
-            pool_changes = karpenter_pool_fixes(
-                evidence.pod, cluster, scaling.model_for(cluster)
-            ).items
-            if pool_changes:
-                fixes.insert(0, pool_changes[0])
-        return fixes
 
     def _combine_steps(self, first: Edits, second: Edits) -> Edits:
         """Return both steps with the mildest amounts that work; empty if they make no good fix."""
@@ -553,31 +515,8 @@ class RefusalSolver(Solver[_Trial]):
             yield Row(Label.NOTE, note, is_replayed=True)
 
 
-def _edits_real_object(edit: Edit, nodes: Container[str]) -> bool:
-    """Return whether an edit is for the pod's spec or for one of the cluster's real `nodes`.
-
-    A simulation has nodes and pods of its own, which the user cannot edit.
-    """
-    if isinstance(edit, AddNode):
-        return edit.copied_node in nodes
-    return isinstance(edit, PodEdit) or (isinstance(edit, NodeEdit) and edit.node in nodes)
-
-
 def _quota_resource(refusal: CreationRefusal) -> str:
     return refusal.resource.removeprefix("requests.") if isinstance(refusal, QuotaRefusal) else ""
-
-
-def _edited_field(edit: Edit) -> object:
-    """Return a key that is equal for edits of the same field."""
-    match edit:
-        case RaiseQuota():
-            return edit.quota, edit.resource
-        case SetResources():
-            first_container, _ = edit.amounts[0]
-            return edit.side, edit.resource, first_container
-        case LowerRequest():
-            return "requests", edit.resource, edit.container
-    return edit
 
 
 def fixes_for_refused_pods(goal: Goal, owner: Owner, review: Review) -> Iterator[Candidate]:
