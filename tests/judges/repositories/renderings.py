@@ -9,9 +9,11 @@ import shutil
 import subprocess
 import tempfile
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
+
+import yaml
 
 from kschedx.model.api.release import Release
 from kschedx.model.repository.builds import Name
@@ -28,9 +30,10 @@ from tests.judges.repositories.programs import (
 )
 
 Fields = dict[tuple[Any, ...], Any]
-"""Each scalar by the kind, namespace and name or position of its object, and its path."""
+"""Each scalar by the type, namespace and name or position of its object, and its path."""
 _RELEASE_MARK = ("metadata", "annotations", "meta.helm.sh/release-name")
-_VARIABLE = re.compile(r"\$\{\w+(?::?[=-]([^}]*)|[^}]*)\}")
+_VARIABLE = re.compile(r"\$\{\w+(?::?[=-]((?:\$\{\w+\}|[^}])*)|[^}]*)\}")
+"""A variable, and its default, which may name other variables."""
 
 
 def compare(folders: Sequence[Path], sample: int, seed: str) -> bool:
@@ -73,7 +76,9 @@ def _fields(objects: Iterable[dict[str, Any]], *, by_position: bool = False) -> 
     for position, each in enumerate(objects):
         about = each["metadata"]
         namespace = about.get("namespace") or ("default" if by_position else "")
-        name = each["kind"], namespace, position if by_position else about["name"]
+        # Two API groups can have a kind of the same name.
+        kind = f"{each['apiVersion']} {each['kind']}"
+        name = kind, namespace, position if by_position else about["name"]
         fields.update(scalars(each, name))
     return fields
 
@@ -124,16 +129,29 @@ def _compare_flux(
             _fields(each for each in side if (each["kind"], each["metadata"]["name"]) not in hidden)
             for side in (ours, _flux_build(rendering, name))
         )
-        emptied = {p: _without_variables(v, theirs.get(p)) for p, v in mine.items()}
-        counts["fields with unknown variables"] += sum(emptied[p] != mine[p] for p in mine)
+        known = rendering.declarations[name].item.value["spec"].get("postBuild") or {}
+        emptied = _as_in_dry_run(mine, theirs, known.get("substitute") or {})
+        pairs = zip(mine.values(), emptied.values(), strict=True)
+        counts["fields with unknown variables"] += sum(old != new for old, new in pairs)
         _report(name, emptied, theirs, counts)
 
 
-def _without_variables(value: Any, theirs: Any) -> Any:
-    """Return a value as the dry run gives it, which empties each variable that is unknown."""
-    if value == theirs or not isinstance(value, str):
-        return value
-    return _VARIABLE.sub(lambda match: match[1] or "", value) or (theirs if theirs == "" else None)
+def _as_in_dry_run(ours: Fields, theirs: Fields, known: Mapping[str, str]) -> Fields:
+    """Return the fields as the dry run gives them, which takes each unknown variable as unset."""
+
+    def default_of(variable: re.Match[str]) -> str:
+        return re.sub(r"\$\{(\w+)\}", lambda inner: known.get(inner[1], ""), variable[1] or "")
+
+    fields: Fields = {}
+    for (kind, namespace, name, *steps), value in ours.items():
+        path = kind, namespace, _VARIABLE.sub(default_of, name), *steps
+        fields[path] = value
+        if isinstance(value, str) and value != theirs.get(path):
+            text = _VARIABLE.sub(default_of, value)
+            # Flux substitutes before it parses, so a whole value can become a number or null.
+            is_parsed = text != theirs.get(path) and _VARIABLE.fullmatch(value)
+            fields[path] = yaml.safe_load(text) if is_parsed else text
+    return fields
 
 
 def _flux_build(rendering: Rendering, name: Name) -> list[dict[str, Any]]:
