@@ -29,6 +29,8 @@ SUCCEEDED = "Succeeded"
 FAILED = "Failed"
 MIRROR_POD_ANNOTATION = "kubernetes.io/config.mirror"
 """Annotation that marks a static pod, which the kubelet runs without a scheduler."""
+DELETION_COST_ANNOTATION = "controller.kubernetes.io/pod-deletion-cost"
+"""Annotation with a number. A ReplicaSet that scales down prefers to delete pods with a low one."""
 
 
 class ResourceClaimUse(Struct, frozen=True):

@@ -12,6 +12,8 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from kschedx.base.similar import likely_intended_name
+from kschedx.model.api.numbers import MAX_INT32, parse_integer
+from kschedx.model.api.pod import DELETION_COST_ANNOTATION, MIRROR_POD_ANNOTATION
 from kschedx.model.api.quantity import to_nano
 from kschedx.model.api.schema import Value
 from kschedx.model.snapshot.custom_resources import value_at
@@ -112,6 +114,29 @@ def check_apparmor_annotations(pod: Value) -> Iterator[RuleViolation]:
             yield RuleViolation(
                 ("metadata", "annotations", key), why, (key, names), is_absence=True
             )
+
+
+def check_mirror_annotation(pod: Value) -> Iterator[RuleViolation]:
+    """Check that a pod or a template names its node if it is marked as a static pod."""
+    annotations = value_at(pod, "metadata.annotations") or {}
+    if MIRROR_POD_ANNOTATION in annotations and not value_at(pod, "spec.nodeName"):
+        path = "metadata", "annotations", MIRROR_POD_ANNOTATION
+        yield RuleViolation(path, "is not allowed without nodeName", is_absence=True)
+
+
+def check_deletion_cost(pod: Value) -> Iterator[RuleViolation]:
+    """Check the annotation with the deletion cost of a pod or a template.
+
+    Upstream: pkg/apis/core/helper/helpers.go GetDeletionCostFromPodAnnotations (v1.35.4).
+    """
+    text = (value_at(pod, "metadata.annotations") or {}).get(DELETION_COST_ANNOTATION)
+    if not isinstance(text, str):
+        return
+    cost = parse_integer(text)
+    has_wrong_start = text != "0" and text.startswith(("+", "0"))
+    if cost is None or has_wrong_start or not -MAX_INT32 - 1 <= cost <= MAX_INT32:
+        why = "must be a 32-bit integer, without a plus sign or leading zeros"
+        yield RuleViolation(("metadata", "annotations", DELETION_COST_ANNOTATION), why, text)
 
 
 def check_host_ports(pod_spec: Value) -> Iterator[RuleViolation]:

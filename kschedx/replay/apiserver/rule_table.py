@@ -95,7 +95,11 @@ _DATA_KEY_REFERENCE: Final[Rules] = (
 _ENV_FROM_REFERENCE: Final[Rules] = Required("name"), TextRule("name", formats.NAME_PREFIX)
 _NO_LOCALHOST_PROFILE: Final = Forbidden("localhostProfile", when="type=RuntimeDefault|Unconfined")
 _HAS_SPEC: Final = Required("spec")
-_APPARMOR_ANNOTATIONS: Final = RelationRule(relations.check_apparmor_annotations)
+_POD_ANNOTATIONS: Final = (
+    RelationRule(relations.check_apparmor_annotations),
+    RelationRule(relations.check_mirror_annotation),
+    RelationRule(relations.check_deletion_cost),
+)
 
 _CONTAINERS: Final[Mapping[str, Rules]] = {
     "Container": (
@@ -219,14 +223,14 @@ _PODS: Final[Mapping[str, Rules]] = {
     "v1/Pod": (
         _HAS_SPEC,
         RelationRule(relations.check_pod_mounts),
-        _APPARMOR_ANNOTATIONS,
+        *_POD_ANNOTATIONS,
         TextRule("spec.containers.*.image", formats.TRIMMED),
         TextRule("spec.initContainers.*.image", formats.TRIMMED),
     ),
     "PodTemplateSpec": (
         *_LABELS_AND_ANNOTATIONS,
         _HAS_SPEC,
-        _APPARMOR_ANNOTATIONS,
+        *_POD_ANNOTATIONS,
         Forbidden("spec.ephemeralContainers"),
     ),
     "PodSpec": (

@@ -6,7 +6,7 @@ replaces the old one. Times are seconds since the start of the simulation.
 
 from kschedx.base.record import Record, cached_property
 from kschedx.model.api.numbers import parse_integer
-from kschedx.model.api.pod import Pod
+from kschedx.model.api.pod import DELETION_COST_ANNOTATION, Pod
 from kschedx.model.api.workloads.workload import REVISION_LABEL
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.ownership import Owner, ordinal_of
@@ -81,7 +81,7 @@ class LivePod(Record, dict=True):
 
     @property
     def deletion_cost(self) -> int:
-        cost = self.pod.metadata.annotations.get("controller.kubernetes.io/pod-deletion-cost", "")
+        cost = self.pod.metadata.annotations.get(DELETION_COST_ANNOTATION, "")
         return parse_integer(cost) or 0
 
     def available(self, min_ready_seconds: int, now: Seconds) -> bool:

@@ -16,10 +16,19 @@ def _workload(kind, pod, **fields):
     return manifest("apps/v1", kind, spec=spec)
 
 
+def _annotated(key, value, **spec):
+    path = ["spec", "template", "metadata", "annotations"]
+    return merged(deployment(**spec), path, {key: value})
+
+
 def _with_profile(container):
     key = f"container.apparmor.security.beta.kubernetes.io/{container}"
-    path = ["spec", "template", "metadata", "annotations"]
-    return merged(deployment(), path, {key: "runtime/default"})
+    return _annotated(key, "runtime/default")
+
+
+def _with_deletion_costs(*costs):
+    key = "controller.kubernetes.io/pod-deletion-cost"
+    return {f"a deletion cost of {cost!r}": _annotated(key, cost) for cost in costs}
 
 
 def _stateful_set(volume):
@@ -45,6 +54,8 @@ ACCEPTED = {
     "a unit alone": deployment({"resources": {"requests": {"memory": "Mi"}}}),
     "a zone below posix": merged(cron_job(), ["spec", "timeZone"], "posix/Europe/Berlin"),
     "a profile for a container": _with_profile("app"),
+    "a mirror pod with a node": _annotated("kubernetes.io/config.mirror", "a", nodeName="a"),
+    **_with_deletion_costs("0", "100", "-07", "-2147483648"),
     "Bidirectional with privileges": deployment(
         _MOUNTS | {"securityContext": {"privileged": True}}, volumes=_VOLUMES
     ),
@@ -54,6 +65,8 @@ REFUSED = {
     "rollingUpdate in use": _daemon_set("RollingUpdate"),
     "an empty runtimeClassName": deployment(runtimeClassName=""),
     "a profile for no container": _with_profile("old"),
+    "a mirror pod without a node": _annotated("kubernetes.io/config.mirror", "a"),
+    **_with_deletion_costs("+100", "08", "", "1.5", "2147483648"),
     "Bidirectional without privileges": deployment(_MOUNTS, volumes=_VOLUMES),
     "yes in quotes for a boolean": deployment(hostNetwork="yes"),
 }
