@@ -136,3 +136,28 @@ def test_no_format_shows_the_password_or_a_patch_that_helm_would_undo(said, opti
     text = said(f"{UPGRADE} --set {values}", *options.split())
     assert "Stuck" in text
     assert "kubectl patch" not in text
+
+
+def test_a_refused_client_side_upgrade_names_no_service_that_stays_as_it_is(folder, said):
+    service = "{apiVersion: v1, kind: Service, metadata: {name: db}, spec: {ports: [{port: 80}]}}"
+    fixed = """\
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: fixed}
+immutable: true
+data: {mode: {{ .Values.mode | default "slow" }} }
+"""
+    write(
+        {
+            folder / "db/Chart.yaml": "{apiVersion: v2, name: db, version: 1.0.0}",
+            folder / "db/templates/all.yaml": f"{service}\n---\n{fixed}",
+        }
+    )
+    user = {"PATH": os.environ["PATH"], "HOME": folder, "KUBECONFIG": folder / "kubeconfig"}
+    install = "helm", "install", "db", "db", "--server-side=false"
+    subprocess.run(install, cwd=folder, env=user, check=True, capture_output=True)
+
+    screen = said("upgrade db db --set mode=fast")
+
+    assert screen.startswith("Refused")
+    assert "Service" not in screen

@@ -108,7 +108,9 @@ def _still_changed_rows(writes: Sequence[Write]) -> Iterator[Row]:
         verb: [] for verb in ("deletes", "rolls out", "creates", "changes", "writes")
     }
     for write in writes:
-        if write.refusals:
+        # Helm's merge may take defaults out of the typed object, which the server fills in again.
+        keeps_fields = write.old and write.is_fully_compared and not write.changes
+        if write.refusals or (keeps_fields and not write.starts_rollout):
             continue
         if not write.may_be_unchanged:
             names_by_verb[_verb_for(write)].append(str(write.name))
