@@ -218,9 +218,17 @@ def patch_differences(record: Raw) -> Iterator[str]:
             changed = edit.apply_to_pod(changed)
         expected[role(pod)] = _fields(changed, record)
     pods = [member for member in _pods(record, record["after"]) if role(member) in expected]
+    # If the fix says that its rollout stops, some pods stay as they were.
+    stopped = fix.outcome if fix.outcome and fix.outcome.stop else None
+    old = {_fields(pod, record) for pod in _pods(record, record["before"]["items"]) if stopped}
     for pod in pods:
-        if _fields(pod, record) != expected[role(pod)]:
+        if _fields(pod, record) not in {expected[role(pod)], *old}:
             yield f"{pod.name} has {_fields(pod, record)}, and not {expected[role(pod)]}"
+    if stopped:
+        ready = sum(pod.ready for pod in _pods(record, record["after"]))
+        if not stopped.ready_after <= ready <= stopped.best.ready_after:
+            yield f"{ready} pods are Ready, and not {stopped.ready_after}"
+        return
     is_for_all = fix.complete and fix.placed_count == fix.waiting_count
     for pod in pods:
         if not pod.spec.node_name and (
