@@ -26,6 +26,7 @@ from kschedx.model.api.json_patch import Operation, as_document, patched_documen
 from kschedx.model.api.workloads.workload import Scalable
 from kschedx.model.cluster.operators import find_object
 from kschedx.model.cluster.ownership import manifest_pod_spec, pod_owner_kind
+from kschedx.model.cluster.printed_commands import patch_command
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.snapshot.kinds import POD_SPEC_PATHS, WORKLOADS_BY_NAME
 
@@ -74,7 +75,8 @@ def _follow_up_rows(step: Step, wording: Wording) -> Iterator[Row]:
     if step.changes_claim_template:
         yield Row(Label.NOTE, _claim_template_note(step))
     elif target.kind in _JOB_KINDS and _target_exists(step, wording):
-        yield Row(Label.HARM, _job_harm(step, target, name))
+        if harm := _job_harm(step, target, name):
+            yield Row(Label.HARM, harm)
     elif step.command or step.patch or step.deployed_by or step.scaled_by:
         return  # The command, a diff or another row already says how to make the change.
     elif target.kind in WORKLOADS_BY_NAME:
@@ -99,9 +101,15 @@ def _claim_template_note(step: Step) -> str:
 
 
 def _job_harm(step: Step, target: ObjectIdentity, name: str) -> str:
-    """Return the cost of changing a Job or a CronJob, given that an existing Job is immutable."""
+    """Return the cost of changing a Job or a CronJob; empty if the Job is patched in place.
+
+    Most fields of an existing Job are immutable, but a few are not, such as backoffLimit.
+    """
     if pod_owner_kind(target.kind).runs_on_schedule:
         return "its waiting Jobs must be deleted and a run started, as only new Jobs get the change"
+    where = target.kind, target.namespace, target.name
+    if step.patch and step.command == patch_command(*where, step.patch):
+        return ""
     if step.command:  # A step has a command only if recreating the Job loses no work.
         return f"deletes and recreates {name}, none of whose pods has started"
     return f"{name} must be deleted and recreated, so it loses any work that it has done"

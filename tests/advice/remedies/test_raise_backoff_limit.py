@@ -17,5 +17,12 @@ def test_job_without_retries_gets_one_for_the_drain():
     assert fix.is_complete
 
 
+def test_the_patch_of_the_limit_does_not_recreate_the_job():
+    fix = drained_with(0).fix("raise-backoff-limit")
+
+    assert "kubectl patch job/import" in fix.text
+    assert "recreate" not in fix.text
+
+
 def test_job_with_retries_left_keeps_its_limit():
     assert "raise-backoff-limit" not in drained_with(6).mentioned
