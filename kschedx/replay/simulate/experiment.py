@@ -371,7 +371,11 @@ class _FreezeWorkload(Step):
     owner: Owner
 
     def perform(self, simulation: Simulation) -> None:
-        del simulation.world.store.workloads[self.owner]
+        store = simulation.world.store
+        parent = store.parent_of(self.owner)
+        if parent is not None and self.owner in store.replica_sets_of(parent):
+            del store.workloads[parent]  # a Deployment would look for its ReplicaSet
+        del store.workloads[self.owner]
 
 
 class _QueueHeldPods(Step):

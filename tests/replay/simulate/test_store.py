@@ -1,11 +1,13 @@
 """The object store finds the pods of a workload."""
 
+import json
 from unittest import mock
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from kschedx.base.record import replace
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.ownership import Owner
@@ -71,3 +73,14 @@ def test_a_simulation_converts_only_the_pods_that_it_touches():
         assert Experiment.of(plane, snapshot, new).outcome().reaches_goal
 
     assert convert.call_count == 1
+
+
+def test_a_deployment_that_is_not_simulated_ignores_the_pods_of_its_other_replica_set():
+    """Pasted text lacks fields, so that only the pods which exist are simulated."""
+    new = deployment("web", "1", "")
+    old = json.loads(json.dumps(new[1:]).replace(new[1]["metadata"]["name"], "web-older"))
+    snapshot = cluster(node("n1"), new, old)
+    waiting = next(iter(snapshot.all(Pod).values()))
+    pasted = replace(snapshot, unknown={(Pod, waiting.key): frozenset({"affinity"})})
+
+    assert Experiment.of(control_plane(scheduler()), pasted, waiting).outcome().reaches_goal
