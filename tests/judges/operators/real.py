@@ -31,9 +31,11 @@ class RefusedError(Exception):
 
 
 def prepare(api: Api) -> None:
-    """Create what the generated resources refer to."""
+    """Create what the generated resources and the patches refer to."""
     api.create("/api/v1/namespaces", {"metadata": {"name": NAMESPACE}})
-    for name, value in PRIORITIES.items():
+    # A fix may create a class that just outranks the neighbours, and then patch the resource.
+    outranking = {f"priority-{value + 1}": value + 1 for value in (0, *PRIORITIES.values())}
+    for name, value in (PRIORITIES | outranking).items():
         item = {"metadata": {"name": name}, "value": value}
         api.create("/apis/scheduling.k8s.io/v1/priorityclasses", item)
     runtime = {"metadata": {"name": RUNTIME}, "handler": RUNTIME}
