@@ -13,8 +13,6 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-import yaml
-
 from kschedx.model.api.release import Release
 from kschedx.model.repository.builds import Name
 from kschedx.model.repository.rendering import Rendering
@@ -150,7 +148,7 @@ def _as_in_dry_run(ours: Fields, theirs: Fields, known: Mapping[str, str]) -> Fi
             text = _VARIABLE.sub(default_of, value)
             # Flux substitutes before it parses, so a whole value can become a number or null.
             is_parsed = text != theirs.get(path) and _VARIABLE.fullmatch(value)
-            fields[path] = yaml.safe_load(text) if is_parsed else text
+            fields[path] = mappings_in(f"value: {text}")[0]["value"] if is_parsed else text
     return fields
 
 

@@ -27,6 +27,7 @@ from kschedx.model.snapshot.files.manifests import parse_manifests
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.schedulers.kube.cycle import KubeScheduler
 from kschedx.replay.simulate.orders import Choices, explore
+from kschedx.replay.simulate.outcome import Outcome
 from tests.advice.kubectl import operations_of
 from tests.builders import control_plane, setup
 from tests.conformance.rollouts import STAND_IN, end_of, every_order, rollout_of
@@ -225,9 +226,7 @@ def patch_differences(record: Raw) -> Iterator[str]:
         if _fields(pod, record) not in {expected[role(pod)], *old}:
             yield f"{pod.name} has {_fields(pod, record)}, and not {expected[role(pod)]}"
     if stopped:
-        ready = sum(pod.ready for pod in _pods(record, record["after"]))
-        if not stopped.ready_after <= ready <= stopped.best.ready_after:
-            yield f"{ready} pods are Ready, and not {stopped.ready_after}"
+        yield from _wrong_ready_count(stopped, _pods(record, record["after"]))
         return
     is_for_all = fix.complete and fix.placed_count == fix.waiting_count
     for pod in pods:
@@ -235,6 +234,12 @@ def patch_differences(record: Raw) -> Iterator[str]:
             pod.name == waiting.name or (is_for_all and role(pod) == role(waiting))
         ):
             yield f"{pod.name} is Pending"
+
+
+def _wrong_ready_count(promised: Outcome, pods: Iterable[Pod]) -> Iterator[str]:
+    ready = sum(pod.ready for pod in pods)
+    if not promised.ready_after <= ready <= promised.best.ready_after:
+        yield f"{ready} pods are Ready, and not {promised.ready_after}"
 
 
 def all_differences(record: Raw) -> list[str]:
