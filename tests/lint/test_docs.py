@@ -114,4 +114,4 @@ def test_page_on_accuracy_names_the_commit_of_each_section() -> None:
     figures, _, commits = page.partition("## When the figures were measured")
     sections = re.findall(r"^## (.*)", figures, re.MULTILINE)
 
-    assert [name for name in sections if name not in commits] == ["Node failures"]  # tests only
+    assert [name for name in sections if name not in commits] == []
