@@ -226,7 +226,8 @@ def patch_differences(record: Raw) -> Iterator[str]:
         if _fields(pod, record) not in {expected[role(pod)], *old}:
             yield f"{pod.name} has {_fields(pod, record)}, and not {expected[role(pod)]}"
     if stopped:
-        yield from _wrong_ready_count(stopped, _pods(record, record["after"]))
+        changed = [pod for pod in pods if _fields(pod, record) == expected[role(pod)]]
+        yield from _stop_differences(stopped, _pods(record, record["after"]), changed)
         return
     is_for_all = fix.complete and fix.placed_count == fix.waiting_count
     for pod in pods:
@@ -236,7 +237,10 @@ def patch_differences(record: Raw) -> Iterator[str]:
             yield f"{pod.name} is Pending"
 
 
-def _wrong_ready_count(promised: Outcome, pods: Iterable[Pod]) -> Iterator[str]:
+def _stop_differences(promised: Outcome, pods: list[Pod], changed: list[Pod]) -> Iterator[str]:
+    """Compare the end of a rollout that stops. `changed` are the `pods` that have the fix."""
+    if not changed:
+        yield "no pod has the fix"
     ready = sum(pod.ready for pod in pods)
     if not promised.ready_after <= ready <= promised.best.ready_after:
         yield f"{ready} pods are Ready, and not {promised.ready_after}"
