@@ -3,11 +3,11 @@
 # make test-rest  run the other tests of CI; make test-all runs both, with all cases of the laws
 # make durations  measure the tests again; their times decide which ones make test runs
 # make lint   style, types, layers, the rules of the layout, and links in the docs
-# make differences BASE=COMMIT  list the answers that differ from those of that commit; ONLY=words asks fewer questions,
+# make differences BASE=COMMIT  list the answers and screens that differ from that commit's; ONLY=words asks fewer questions,
 #             and INPUTS=FOLDER also asks about the dumps, git repositories and upgrades of charts in that folder
 # make bench  measure time and memory for work of many sizes, and write docs/benchmarks.md
 # make lock   choose the newest versions of all dependencies that pyproject.toml allows
-# make generated  write anew what is made from the code: schemas, golden reports, tables in docs; lower the ceilings of work
+# make generated  write anew what is made from the code: schemas, golden files, tables in docs; lower the ceilings of work
 # make picture  take the picture in docs/rollouts.md anew; needs Chromium
 # make dist   build everything that a release uploads into dist/; PLATFORMS=linux-amd64 builds less
 # make clean  remove what these made

@@ -108,6 +108,8 @@ class UpgradeCase(CaseFile):
     """A case of tests/replay/simulate/test_cases.py: the arguments of `simulate-upgrade`."""
 
     arguments: tuple[str, ...]
+    names: tuple[str, ...] = ()
+    """The names and amounts of the cause, which the screen must show above its fixes."""
 
 
 class Optimum(CaseFile):

@@ -1,7 +1,6 @@
 """What all tests share: goldens, the sample, and how Hypothesis draws."""
 
 import gc
-import json
 import os
 from collections import Counter
 from collections.abc import Callable, Generator, Iterator
@@ -16,27 +15,12 @@ from kschedx.cli.subcommand import Subcommand
 from kschedx.replay.schedulers.kube import cycle
 from kschedx.replay.schedulers.kube.profile import Profile
 from tests.case_files import GOLDENS
-from tests.cases.findings import Findings
 from tests.durations import DurationRecorder
+from tests.goldens import WHOLE_REPORTS, codes_and_facts, whole_without_prose
 from tests.laws import ALL_EXAMPLES
 from tests.output.render.schemas import checked
 from tests.sample import items_of_part, question_of
 
-WHOLE_REPORTS = (
-    "drain/drain.json",
-    "preempt/evicts.json",
-    "queues/queues.json",
-    "queues/research.json",
-    "queues/train.json",
-    "score/fits-several.json",
-    "why/devices/training.json",
-    "why/pending/all.json",
-    "why/pending/api-7-worker-2.json",
-    "why/pending/statefulset-api.json",
-    "why/volumes/db-1.json",
-    "../cases/statefulset-freed-room-taken-by-a-waiting-pod/report.json",
-)
-"""The reports whose golden files have every field. Keep them few: a new field rewrites them."""
 UNEXPECTED_SECONDS = 5
 """A test of `make test` that takes longer has not been measured since it became slow."""
 
@@ -176,10 +160,10 @@ def pytest_configure(config: pytest.Config) -> None:
 
 @pytest.fixture
 def golden(request: pytest.FixtureRequest) -> Callable[[str, str], None]:
-    """`golden("why/pending.txt", text)`: the text equals that file; a missing one fails.
+    """`golden("screens/idle.txt", text)`: the text equals that file; a missing one fails.
 
-    JSON keeps to its published schema, too. Unless it is one of WHOLE_REPORTS, its file has only
-    its codes and facts, and ends with .facts.json.
+    JSON keeps to its published schema, too, and its file has no sentences. Unless it is one of
+    WHOLE_REPORTS, that file has only its codes and facts, and ends with .facts.json.
     """
     update = request.config.getoption("--update-goldens")
 
@@ -187,9 +171,11 @@ def golden(request: pytest.FixtureRequest) -> Callable[[str, str], None]:
         path = GOLDENS / name
         if path.suffix == ".json":
             report = checked(text)
-            if name not in WHOLE_REPORTS:
+            if name in WHOLE_REPORTS:
+                text = whole_without_prose(report)
+            else:
                 path = path.with_suffix(".facts.json")
-                text = json.dumps(Findings.of(report).summary, indent=2, ensure_ascii=False) + "\n"
+                text = codes_and_facts(report)
         if update:
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_text(text, encoding="utf-8")

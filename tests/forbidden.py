@@ -43,7 +43,6 @@ def _pairs(pattern: str) -> Iterator[tuple[str, str]]:
 @cache
 def _known_pairs() -> frozenset[tuple[str, str]]:
     texts = [path.read_text() for path in GOLDENS.rglob("*.txt")]
-    texts += [path.read_text() for path in GOLDENS.parent.glob("cases/*/*.txt")]
     texts += [(ROOT / "docs" / "reference" / "causes.md").read_text(), *_COMPOSED]
     for path in (ROOT / "kschedx").rglob("*.py"):
         nodes = list(ast.walk(ast.parse(path.read_text())))

@@ -6,8 +6,6 @@ from dataclasses import dataclass
 from typing import Any, Self
 
 Json = Mapping[str, Any]
-_RESULTS = ("winners", "margins", "nominated", "decidedBy", "evicted")
-"""The fields with the result of `score` and `preempt`."""
 
 
 @dataclass(frozen=True)
@@ -89,22 +87,6 @@ class Findings:
     @property
     def _assessment(self) -> Json:
         return self.report.get("assessment") or {}
-
-    @property
-    def summary(self) -> Json:
-        """The codes and facts that a golden file keeps of a report. A new field is not in it."""
-        stated = {
-            "verdict": self.verdict,
-            "outcome": self.outcome,
-            "codes": self.codes,
-            "facts": [subject["diagnosis"]["facts"] for subject in self.subjects],
-            "lead": self.lead,
-            "risks": self.risks,
-            "doubts": self.doubts,
-            **{name: self.report.get(name) for name in _RESULTS},
-            "fixes": [" ".join(_kind_of(fix)) for fixes in self.fix_lists for fix in fixes],
-        }
-        return {name: value for name, value in stated.items() if value}
 
     @property
     def lead(self) -> list[str]:

@@ -82,7 +82,6 @@ def test_why_names_the_cause_and_the_fix_of_the_incident(
     document = render_json(report)
     said = " ".join(_messages(checked(document)))
     assert [words for words in expected.shows if words not in said] == []
-    golden(f"../cases/{case}/why.txt", text)
     golden(f"../cases/{case}/why.json", document)
 
 
@@ -105,7 +104,7 @@ def test_preemption_is_tried_on_too_small_nodes_until_1_33(
     assert "1 Preemption is not helpful for scheduling, 2 Insufficient cpu." in " ".join(
         text.split()
     )
-    golden("../cases/r04-larger-than-any-node/why-1.33.txt", text)
+    golden("../cases/r04-larger-than-any-node/why-1.33.json", render_json(report))
 
 
 def test_preempt_explains_that_budgets_decide_before_priorities(
@@ -121,4 +120,4 @@ def test_preempt_explains_that_budgets_decide_before_priorities(
     short = Screen.of(render_preempt(report, Style(100)))
     assert short.lacks(["w1"], {"Preemption": ["pod high", "no PodDisruptionBudget"]}) == []
     assert "Decided by  fewest disruption budgets violated" in text
-    golden(f"../cases/{case}/preempt.txt", text)
+    golden(f"../cases/{case}/preempt.json", render_json(report))

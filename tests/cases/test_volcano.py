@@ -19,10 +19,9 @@ from kschedx.output.reports.pod_groups import PodGroupReport
 from kschedx.replay.schedulers.choice import SchedulerChoice
 from tests.cases.expected_volcano import CASES, EXPECTED
 from tests.diagnosis.explain.leads.incidents import Raw, containers, made, node, owned_by, save
-from tests.form import form_faults
+from tests.form import form_faults, too_wide
 from tests.judges.fixes.follow_volcano import follow
 from tests.loading import load
-from tests.output.render.schemas import checked
 from tests.questions import ask
 from tests.screens import Screen, flat
 
@@ -58,9 +57,8 @@ def test_why_names_the_reason_that_the_gang_waits(
     assert tuple(f.edits[0].code for f in (fixes.avoid if fixes else ())) == expected.avoids
     whole = " ".join(render_group(report, Style(100, details=True)).split())
     assert [words for words in expected.shows if words not in whole] == []
-    golden(f"../volcano/{case}/why.txt", text)
-    golden(f"../volcano/{case}/why-80.txt", render_group(report, Style(80)))
-    checked(render_json(report))
+    assert too_wide(render_group(report, Style(80)), 80) == []
+    golden(f"../volcano/{case}/why.json", render_json(report))
 
 
 @pytest.mark.parametrize("case", [case for case, expected in EXPECTED.items() if expected.fixes])

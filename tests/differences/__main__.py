@@ -17,7 +17,7 @@ from pathlib import Path
 from kschedx.base.errors import KschedxError
 from tests.differences.comparison import differences
 from tests.differences.inputs import git, questions_about
-from tests.differences.questions import Question, recorded_questions
+from tests.differences.questions import Question, recorded_questions, with_screens
 from tests.questions import Answer
 
 ROOT = Path(__file__).parents[2]
@@ -89,7 +89,7 @@ def main() -> int:
             parser.error(str(error))
         questions = {
             name: question
-            for name, question in (*recorded_questions(CACHE / "files"), *outside)
+            for name, question in with_screens((*recorded_questions(CACHE / "files"), *outside))
             if not options.only or any(word in name for word in options.only)
         }
         if not questions:

@@ -1,10 +1,12 @@
 """What a user would notice of an answer, and the list of the answers in which that differs."""
 
+import difflib
 import json
 from collections import Counter
 from collections.abc import Iterator, Mapping
 
 from tests.cases.findings import Findings, Json
+from tests.differences.questions import SCREENS
 from tests.questions import Answer
 
 ASPECTS = ("verdicts", "causes", "first fixes", "fixes on the card", "first sentences")
@@ -53,9 +55,13 @@ def _culprits(found: Findings) -> Iterator[str]:
 
 def differences(old: Mapping[str, Answer], new: Mapping[str, Answer]) -> Iterator[str]:
     """Yield the counts, and then the lines that go and come in each answer that differs."""
-    changes = {name: _changes(noticed(old[name]), noticed(new[name])) for name in new}
+    screens = [name for name in new if name.startswith(SCREENS)]
+    reports = [name for name in new if not name.startswith(SCREENS)]
+    changes = {name: _changes(noticed(old[name]), noticed(new[name])) for name in reports}
+    edits = {name: edit for name in screens if (edit := _edit_of_screen(old[name], new[name]))}
     counts = (f"{aspect}: {sum(aspect in each for each in changes.values())}" for aspect in ASPECTS)
-    yield f"{sum(map(bool, changes.values()))} of {len(new)} answers differ. {', '.join(counts)}"
+    different = sum(map(bool, changes.values())) + len(edits)
+    yield f"{different} of {len(new)} answers differ. {', '.join(counts)}, screens: {len(edits)}"
     for aspect in ASPECTS:
         names = [name for name, each in changes.items() if next(iter(each), None) == aspect]
         if names:
@@ -63,6 +69,28 @@ def differences(old: Mapping[str, Answer], new: Mapping[str, Answer]) -> Iterato
         for name in names:
             yield f"\n{name}"
             yield from changes[name].values()
+    yield from _listed_screens(edits)
+
+
+def _listed_screens(edits: Mapping[str, str]) -> Iterator[str]:
+    """Yield each edit once, below the names of all screens that have it."""
+    names_by_edit: dict[str, list[str]] = {}
+    for name, edit in edits.items():
+        names_by_edit.setdefault(edit, []).append(name)
+    if edits:
+        yield "\n== screens"
+    for edit, names in names_by_edit.items():
+        yield "\n" + "\n".join(names)
+        yield edit
+
+
+def _edit_of_screen(old: Answer, new: Answer) -> str:
+    """Return the lines that go and come on a screen; empty if it stays the same."""
+    before, after = (
+        [*answer.out.splitlines(), f"exit code {answer.code}"] for answer in (old, new)
+    )
+    lines = difflib.ndiff(before, after)
+    return "\n".join(line for line in lines if line.startswith(("- ", "+ ")))
 
 
 def _changes(old: Mapping[str, list[str]], new: Mapping[str, list[str]]) -> dict[str, str]:

@@ -4,7 +4,8 @@ import json
 
 from tests.differences.__main__ import ROOT, answers_of
 from tests.differences.comparison import differences
-from tests.differences.questions import Question
+from tests.differences.examples import example_questions
+from tests.differences.questions import Question, with_screens
 from tests.questions import Answer, ask
 
 QUESTION = Question.of("why", "prod/api-7", "-f", "example:pending")
@@ -20,7 +21,7 @@ def compared(edit):
 def test_new_field_is_no_difference():
     assert compared(lambda report, pod: pod.update(newField=[])) == [
         "0 of 1 answers differ. verdicts: 0, causes: 0, first fixes: 0, fixes on the card: 0, "
-        "first sentences: 0"
+        "first sentences: 0, screens: 0"
     ]
 
 
@@ -66,6 +67,36 @@ def test_error_in_place_of_a_report_is_another_verdict():
 
     assert lines[1] == "\n== verdicts"
     assert lines[-1].endswith("+ error: no such pod")
+
+
+def test_same_change_of_two_screens_is_listed_once():
+    questions = dict(with_screens([("api", QUESTION)]))
+    old = ask(*questions["screens/api"].arguments)
+    new = old._replace(out=f"{old.out}One more line.\n")
+
+    counts, *lines = differences(
+        {"screens/a": old, "screens/b": old, "screens/c": old},
+        {"screens/a": new, "screens/b": old, "screens/c": new},
+    )
+
+    assert old == ask("why", "prod/api-7", "-f", "example:pending")
+    assert counts.startswith("2 of 3 ")
+    assert lines == ["\n== screens", "\nscreens/a\nscreens/c", "+ One more line."]
+
+
+def test_each_question_about_an_example_gets_a_screen(tmp_path):
+    answers = {name: ask(*arguments) for name, arguments in example_questions(tmp_path)}
+
+    assert {name: answer.err for name, answer in answers.items() if not answer.out} == {}
+
+
+def test_cached_screen_is_not_used_for_a_file_with_another_name(tmp_path):
+    for name in "ab":
+        (tmp_path / name).write_text("one")
+
+    a, b = (Question.of("why", "-f", str(tmp_path / name)).as_screen().digest for name in "ab")
+
+    assert a != b
 
 
 def test_cached_answer_is_not_used_for_other_input(tmp_path):

@@ -3,6 +3,8 @@
 import contextlib
 import io
 import os
+import re
+from collections import Counter
 from unittest import mock
 
 from kschedx.cli.main import run
@@ -21,3 +23,12 @@ def on_terminal(arguments, *, columns, colour=False, encoding="utf-8"):
         run(arguments)
     terminal.seek(0)
     return terminal.read()
+
+
+def words(text):
+    """Count the words, except for bars and margins, which depend on the terminal.
+
+    If it is too long for the excerpt, the cause of a finding of `check` follows its heading.
+    """
+    found = re.sub(r"[█░]+|[#.]{10,}|(?m:^ +\|)", "", text).split()
+    return Counter(word.removesuffix(":") for word in found)

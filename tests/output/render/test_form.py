@@ -2,27 +2,17 @@
 
 import re
 import statistics
-from collections import Counter
 
 import pytest
 
 from kschedx.output.render.text.page import PIPE_WIDTH
 from tests.advice.without_command import lacking_command
 from tests.form import MAX_MEDIAN_LINES, form_faults, too_wide, unready_fixes
-from tests.output.render.terminal import on_terminal
+from tests.output.render.terminal import on_terminal, words
 from tests.questions import QUESTIONS, answer_to, shared_work
 
 NARROW = 80
 COLOUR = re.compile(r"\x1b\[[\d;]*m")
-
-
-def words(text):
-    """Count the words, except for bars and margins, which depend on the terminal.
-
-    If it is too long for the excerpt, the cause of a finding of `check` follows its heading.
-    """
-    found = re.sub(r"[█░]+|[#.]{10,}|(?m:^ +\|)", "", text).split()
-    return Counter(word.removesuffix(":") for word in found)
 
 
 def screen(name):

@@ -1,4 +1,7 @@
-"""The golden screens, which pin the wording: each kind of card and every label, at two widths."""
+"""The golden screens, which alone pin the wording: each command, kind of card and label.
+
+Another case asserts codes and facts, and `make differences` shows how its screen changes.
+"""
 
 import json
 import re
@@ -9,17 +12,15 @@ import pytest
 
 from kschedx.diagnosis.rows.row import Label
 from kschedx.model.api.field_paths import with_field
-from tests.case_files import GOLDENS
+from tests.case_files import FIXTURES, GOLDENS
 from tests.changes.detection import mistakes
 from tests.form import form_faults, too_wide
-from tests.output.render.terminal import on_terminal
+from tests.output.render.terminal import on_terminal, words
 from tests.questions import KUEUE, REPORTS, ask
 
 TUTORIAL = Path(__file__).parents[3] / "docs" / "tutorial.md"
 CLUSTERS = {
     "gpu.yaml": "old-pod-holds-only-gpu",
-    "spot.yaml": "all-nodes-have-spot-taint",
-    "no-driver.yaml": "ebs-driver-not-installed",
     "declined.yaml": "autoscaler-declines-surge-pod",
     "preempted.yaml": "preempted-in-a-full-zone",
     "starting.yaml": "volume-limit-while-a-node-starts",
@@ -34,8 +35,6 @@ SCREENS = {
     "nodes-full": "why prod/api-7 -f example:pending",
     "spread-blocked": "why web/front-7f6d9b8c5d-k4c9d -f example:spread",
     "rollout-stuck": "why llm/chat-5lfwdp6zs-zzlsk -f gpu.yaml --complete",
-    "all-tainted": "why ml/dashboard-4vtcbqj5s-gpgc8 -f spot.yaml --complete",
-    "provisioner-absent": "why costs/analyzer-nll5hh4qm-n9kzp -f no-driver.yaml --complete",
     "autoscaler-declines": "why prod/notify-92dmpqxj2-qbhwk --complete -f declined.yaml",
     "preempted": "why observe/prometheus-main-0 -f preempted.yaml --complete",
     "node-starts": "why velero/daily-20240622030011-p9wdk -f starting.yaml --complete",
@@ -59,7 +58,18 @@ SCREENS = {
     "mistake": "try -f shop.json --complete kubectl apply -f mistake.json",
     "refusal": "try -f shop.json --complete kubectl apply -f refusal.json",
     "check": "check web.yaml -f example:upgrade",
+    "simulate-failure": "simulate-failure worker-1 -f example:upgrade",
 }
+"""The short answers, which follow the form of a card."""
+OTHER_FORMS = {
+    "details": "why prod/api-7 -f example:pending --details",
+    "score": "score prod/api-2 -f example:pending",
+    "verify": "verify -f example:pending",
+    "json": "queues -f example:gang -o json",
+    "yaml": "queues -f example:gang -o yaml",
+}
+NARROW_SCREEN = "simulate-upgrade"
+"""The screen that also has a golden file at 80 columns."""
 
 
 @pytest.fixture(autouse=True)
@@ -89,11 +99,36 @@ def test_screen_follows_the_form_and_equals_its_golden_file(name, golden):
 
 
 @pytest.mark.parametrize("name", SCREENS)
-def test_screen_at_80_columns_equals_its_golden_file(name, golden):
-    screen = on_terminal(SCREENS[name].split(), columns=80)
+def test_screen_at_80_columns_has_the_words_of_its_golden_file(name):
+    _, _, wide = (GOLDENS / "screens" / f"{name}.txt").read_text("utf-8").partition("\n")
 
-    assert too_wide(screen, 80) == []
-    golden(f"screens/{name}-at-80.txt", f"$ kschedx {SCREENS[name]}\n{screen}")
+    narrow = on_terminal(SCREENS[name].split(), columns=80)
+
+    assert too_wide(narrow, 80) == []
+    assert words(narrow) == words(wide)
+
+
+def test_narrow_screen_equals_its_golden_file(golden):
+    command = SCREENS[NARROW_SCREEN]
+    screen = on_terminal(command.split(), columns=80)
+
+    golden(f"screens/{NARROW_SCREEN}-at-80.txt", f"$ kschedx {command}\n{screen}")
+
+
+@pytest.mark.parametrize("name", OTHER_FORMS)
+def test_other_form_equals_its_golden_file(name, golden):
+    command = OTHER_FORMS[name]
+
+    golden(f"screens/{name}.txt", f"$ kschedx {command}\n{ask(*command.split()).out}")
+
+
+def test_no_other_case_has_a_golden_screen():
+    folders = GOLDENS, FIXTURES / "cases", FIXTURES / "volcano"
+    files = {path for folder in folders for path in folder.rglob("*.txt")}
+    lists_of_fields = set(GOLDENS.glob("snapshot/*.txt"))
+    names = *SCREENS, *OTHER_FORMS, f"{NARROW_SCREEN}-at-80"
+
+    assert files - lists_of_fields == {GOLDENS / "screens" / f"{name}.txt" for name in names}
 
 
 def test_golden_screens_show_every_label():

@@ -20,6 +20,7 @@ from kschedx.replay.schedulers.factory import release_of
 from tests.form import too_wide
 from tests.loading import load
 from tests.output.render.schemas import checked
+from tests.screens import flat
 
 WIDTHS = (60, 80, 100)
 SHOWN: dict[str, tuple[str | None, Callable[[Any, Style], str]]] = {
@@ -40,14 +41,12 @@ def report(target: str | None) -> Any:
 
 @pytest.mark.parametrize("width", WIDTHS)
 @pytest.mark.parametrize("name", SHOWN)
-def test_text_equals_the_golden_file(
-    golden: Callable[[str, str], None], name: str, width: int
-) -> None:
+def test_text_begins_with_the_verdict_and_fits_the_width(name: str, width: int) -> None:
     target, render = SHOWN[name]
     text = render(report(target), Style(width))
 
     assert too_wide(text, width) == []
-    golden(f"queues/{name}-at-{width}.txt", text)
+    assert flat(text).startswith(report(target).message)
 
 
 @pytest.mark.parametrize("name", SHOWN)

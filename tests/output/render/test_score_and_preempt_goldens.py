@@ -10,97 +10,18 @@ import pytest
 from kschedx.answers.preempt import PreemptQuestion, preempt
 from kschedx.answers.score import score
 from kschedx.answers.setup import Setup, set_up
-from kschedx.model.api.meta import Object
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.render.json import render_json
 from kschedx.output.render.text.page import Style
 from kschedx.output.render.text.preempt import render_preempt
 from kschedx.output.render.text.score import render_score
 from kschedx.replay.schedulers.choice import SchedulerChoice
-from tests.builders import budget, node, pod, snapshot
+from tests.builders import node, pod, snapshot
 from tests.form import form_faults, too_wide
-from tests.screens import Screen
+from tests.output.render.small_clusters import CLUSTERS, full
+from tests.screens import Screen, flat
 
 Golden = Callable[[str, str], None]
-OWNED = {
-    "ownerReferences": [{"kind": "ReplicaSet", "name": "batch", "uid": "rs", "controller": True}]
-}
-
-
-def full(name: str, *, priority: int, started: str, **room: str) -> Object:
-    """A pod of the batch application on node n-NUMBER, with a controller."""
-    return pod(
-        name,
-        labels={"app": "batch"},
-        requests=room,
-        node=name.rpartition(".")[0],
-        priority=priority,
-        started=started,
-        metadata=OWNED,
-    )
-
-
-CLUSTERS: dict[str, tuple[Object, ...]] = {
-    "fits-several": (
-        node("a", allocatable={"cpu": "8"}),
-        node("b", allocatable={"cpu": "4"}),
-        node("c", allocatable={"cpu": "4"}, taints=[{"key": "slow", "effect": "PreferNoSchedule"}]),
-        pod("busy", requests={"cpu": "2", "memory": "1Gi"}, node="b"),
-        pod("wanted", requests={"cpu": "1", "memory": "1Gi"}, priority=10),
-    ),
-    "fits-one": (
-        node("a", allocatable={"cpu": "8"}),
-        node("b", unschedulable=True),
-        pod("wanted", requests={"cpu": "6"}),
-    ),
-    "equals": (node("a"), node("b"), pod("wanted", requests={"cpu": "1"})),
-    "evicts": (
-        node("a"),
-        node("b"),
-        node("c"),
-        node("d", allocatable={"cpu": "1"}),
-        node("e"),
-        full("a.1", priority=5, started="2026-03-01T00:00:00Z", cpu="3"),
-        full("a.2", priority=1, started="2026-03-01T00:00:01Z", cpu="500m"),
-        full("b.1", priority=5, started="2026-03-01T00:00:02Z", cpu="2"),
-        full("b.2", priority=5, started="2026-03-01T00:00:03Z", cpu="2"),
-        full("c.1", priority=100, started="2026-03-01T00:00:04Z", cpu="4"),
-        full("e.1", priority=100, started="2026-03-01T00:00:05Z", cpu="2"),
-        full("e.2", priority=2, started="2026-03-01T00:00:06Z", cpu="2"),
-        budget("batch", labels={"app": "batch"}, allowed=1),
-        pod("wanted", requests={"cpu": "3"}, priority=50),
-    ),
-    "on-a-node": (
-        node("a"),
-        node("b"),
-        full("a.1", priority=5, started="2026-03-01T00:00:00Z", cpu="3"),
-        full("b.1", priority=5, started="2026-03-01T00:00:01Z", cpu="2"),
-        pod("wanted", requests={"cpu": "2"}, node="b", priority=50),
-    ),
-    "never-preempts": (
-        node("a"),
-        full("a.1", priority=5, started="2026-03-01T00:00:00Z", cpu="3"),
-        pod("wanted", requests={"cpu": "3"}, priority=50, spec={"preemptionPolicy": "Never"}),
-    ),
-    "gated": (
-        node("a"),
-        pod("wanted", spec={"schedulingGates": [{"name": "example.com/quota"}]}),
-    ),
-    "claim-missing": (
-        node("a"),
-        pod("wanted", spec={"resourceClaims": [{"name": "gpu", "resourceClaimName": "gpu"}]}),
-    ),
-    "helpless": (
-        node("a", unschedulable=True),
-        node("b", unschedulable=True),
-        pod("wanted", priority=50),
-    ),
-    "no-nodes": (pod("wanted"),),
-    "more-than-are-looked-at": (
-        *(node(f"n-{number:03}") for number in range(130)),
-        pod("wanted", requests={"cpu": "1"}),
-    ),
-}
 
 
 @lru_cache
@@ -109,22 +30,21 @@ def cluster(name: str) -> Snapshot:
 
 
 @pytest.mark.parametrize("name", CLUSTERS)
-def test_score_output_equals_the_golden_files(golden: Golden, name: str) -> None:
+def test_score_has_its_facts(golden: Golden, name: str) -> None:
     report = score(cluster(name), "wanted", None, set_up(SchedulerChoice(version="1.35")))
 
-    golden(f"score/{name}.txt", render_score(report.with_best_nodes(2), Style()))
+    assert report.message in flat(render_score(report.with_best_nodes(2), Style()))
     golden(f"score/{name}.json", render_json(report.with_best_nodes(2)))
 
 
 @pytest.mark.parametrize("name", CLUSTERS)
-def test_preempt_output_equals_the_golden_files(golden: Golden, name: str) -> None:
+def test_preempt_has_its_facts_and_follows_the_form(golden: Golden, name: str) -> None:
     report = preempt(
         cluster(name), PreemptQuestion("wanted"), set_up(SchedulerChoice(version="1.35"))
     )
 
     assert form_faults(render_preempt(report, Style())) == []
-    golden(f"preempt/{name}.txt", render_preempt(report, Style()))
-    golden(f"preempt/{name}-details.txt", render_preempt(report, Style(details=True)))
+    assert flat(render_preempt(report, Style(details=True))).startswith(report.message)
     golden(f"preempt/{name}.json", render_json(report))
 
 

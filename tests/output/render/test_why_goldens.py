@@ -1,6 +1,6 @@
 """The bundled examples as reports, beside what the real scheduler says of the same pods.
 
-Same input, same bytes: text at the width of a pipe and of terminals, JSON, YAML.
+Each report has its codes and facts, and its text fits a pipe and terminals of any width.
 """
 
 import json
@@ -16,6 +16,7 @@ from kschedx.answers.setup import set_up
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.base.errors import KschedxError
 from kschedx.model.snapshot.files.sources import example_names
+from kschedx.model.snapshot.files.yaml_values import parse_fragment
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.render.json import render_json
 from kschedx.output.render.text.fixes import render_fix
@@ -25,7 +26,7 @@ from kschedx.output.render.yaml import render_yaml
 from kschedx.output.reports.why import WhyReport
 from kschedx.replay.schedulers.choice import SchedulerChoice
 from kschedx.replay.schedulers.factory import release_of
-from tests.form import too_wide
+from tests.form import form_faults, too_wide
 from tests.loading import load
 from tests.screens import Screen
 
@@ -72,15 +73,8 @@ def report(name: str, question: WhyQuestion) -> WhyReport:
 
 
 @pytest.mark.parametrize("name", QUESTIONS)
-def test_text_equals_the_golden_file(golden: Golden, name: str) -> None:
-    golden(f"why/{name}.txt", render_why(report(*QUESTIONS[name]), Style()))
-
-
-@pytest.mark.parametrize("width", [60, 80, 200])
-def test_text_at_other_widths_equals_the_golden_file(golden: Golden, width: int) -> None:
-    found = report(*QUESTIONS["pending/api-7"])
-
-    golden(f"why/pending/api-7-at-{width}.txt", render_why(found, Style(width)))
+def test_text_follows_the_form(name: str) -> None:
+    assert form_faults(render_why(report(*QUESTIONS[name]), Style())) == []
 
 
 @pytest.mark.parametrize("name", QUESTIONS)
@@ -88,10 +82,10 @@ def test_json_equals_the_golden_file(golden: Golden, name: str) -> None:
     golden(f"why/{name}.json", render_json(report(*QUESTIONS[name])))
 
 
-def test_yaml_is_the_same_document(golden: Golden) -> None:
+def test_yaml_is_the_same_document() -> None:
     found = report(*QUESTIONS["pending/api-7"])
 
-    golden("why/pending/api-7.yaml", render_yaml(found))
+    assert parse_fragment(render_yaml(found), max_depth=20) == json.loads(render_json(found))
 
 
 @pytest.mark.parametrize("width", [1, 60, 73, 80, 100, 200])

@@ -1,46 +1,36 @@
-"""Public incidents as case folders: the cluster, the question, the whole report.
+"""Public incidents as case folders: the cluster, the question, the codes and facts of the report.
 
 A folder of tests/fixtures/cases with a question.json is asked through the command line.
 """
 
 import json
 from collections.abc import Callable
-from pathlib import Path
 
 import pytest
 
-from kschedx.cli.main import run
-from tests.case_files import UPGRADE_CASES
-
-CASES = Path(__file__).parents[2] / "fixtures" / "cases"
+from kschedx.output.render.text.page import PIPE_WIDTH
+from tests.case_files import FIXTURES, UPGRADE_CASES
+from tests.form import form_faults, too_wide
+from tests.questions import ask
+from tests.screens import Screen, flat
 
 
 @pytest.mark.parametrize("case", UPGRADE_CASES)
-@pytest.mark.parametrize("output", ["text", "json"])
-def test_report_of_the_incident_equals_the_golden_file(
-    case: str,
-    output: str,
-    golden: Callable[[str, str], None],
-    capsys: pytest.CaptureFixture[str],
-    monkeypatch: pytest.MonkeyPatch,
+def test_report_of_the_incident_has_its_facts_and_follows_the_form(
+    case: str, golden: Callable[[str, str], None], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    folder = CASES / case
-    monkeypatch.chdir(folder)  # the answer repeats the command line
-    arguments = [
-        "simulate-upgrade",
-        *UPGRADE_CASES[case].arguments,
-        "-f",
-        "cluster.yaml",
-        "--complete",
-        "-q",
-        "-o",
-        output,
-    ]
+    monkeypatch.chdir(FIXTURES / "cases" / case)  # the answer repeats the command line
+    cluster = "-f", "cluster.yaml", "--complete"
+    arguments = "simulate-upgrade", *UPGRADE_CASES[case].arguments, *cluster, "-q"
 
-    status = run(arguments)
+    screen = ask(*arguments)
+    document = ask(*arguments, "-o", "json")
 
-    written = capsys.readouterr().out
-    suffix = "txt" if output == "text" else "json"
-    golden(f"../cases/{case}/report.{suffix}", written)
-    if output == "json":
-        assert status == (1 if json.loads(written)["outcome"] in ("deadlock", "at-risk") else 0)
+    golden(f"../cases/{case}/report.json", document.out)
+    report = json.loads(document.out)
+    assert screen.code == document.code == int(report["outcome"] in ("deadlock", "at-risk"))
+    assert Screen.of(screen.out).verdict == report["message"]
+    cause = flat(screen.out.partition("\nWhat to do")[0])
+    assert [name for name in UPGRADE_CASES[case].names if name not in cause] == []
+    assert form_faults(screen.out) == []
+    assert too_wide(screen.out, PIPE_WIDTH) == []
