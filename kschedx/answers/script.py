@@ -6,7 +6,7 @@ rollout or a drain in the script also gets a report of its own inside it. A `Com
 one command, or one step of a command, has ended.
 """
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from functools import partial
 from operator import attrgetter
 from typing import Final
@@ -30,6 +30,7 @@ from kschedx.changes.deploy.errors import with_line_number
 from kschedx.changes.deploy.kubectl.reader import Script
 from kschedx.changes.deploy.simulated import ScriptRun, SimulatedScript
 from kschedx.changes.deploy.steps import CommandEnd
+from kschedx.changes.detection.already_broken import broken_workloads
 from kschedx.changes.detection.assess import assess
 from kschedx.changes.detection.card import card_rows_with_grace_periods, main_summary
 from kschedx.changes.detection.if_harmless import answer_outlook
@@ -38,6 +39,7 @@ from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.detection.runs import as_script_run
 from kschedx.changes.scenarios.rollout.analysis import ready_clause
 from kschedx.changes.scenarios.summary import Summary
+from kschedx.changes.verdicts.broken_workload import BrokenWorkload
 from kschedx.changes.verdicts.outcomes import change_outcome
 from kschedx.changes.verdicts.risk import ChangeOutcome, RiskCode, Verdict
 from kschedx.model.cluster.clock import format_rounded
@@ -84,9 +86,11 @@ def try_script(
     rollout = rollout_report(result, setup, options) if result.rollouts else None
     plan = DrainPlan(timing=options.timing, fixes=options.fixes)
     drain = drain_report(result, setup, plan) if result.drain else None
+    broken = broken_workloads(result, run)
     sentences = (
-        _describe_gains(result),
-        answer_outlook(result),
+        _describe_gains(result, {workload.workload for workload in broken}),
+        # The sentence on a recovery says all that the outlook of its rollout would.
+        "" if _only_recovers(result, broken) else answer_outlook(result),
         describe_raised_maximum(result, run),
     )
 
@@ -104,6 +108,7 @@ def try_script(
         search=result.search,
         commands=tuple(_report_command(command, run.ends) for command in commands),
         undone=tuple(risk.message for risk in assessment.risks if risk.code is RiskCode.UNDONE),
+        already_broken=broken,
         rollout=rollout,
         drain=drain,
         error=error,
@@ -189,11 +194,19 @@ def _prediction(result: ChangeResult, run: SimulatedScript) -> str:
     return f"{subject} would stop or start no pod"
 
 
-def _describe_gains(result: ChangeResult) -> str:
+def _only_recovers(result: ChangeResult, broken: Sequence[BrokenWorkload]) -> bool:
+    """Return whether all that a harmless script does is to roll out a workload that recovers."""
+    recovering = [workload.workload for workload in broken if workload.recovers]
+    affected = [effect.workload for effect in result.effects]
+    is_rollout = bool(result.rollouts) and not (result.drain or result.flow)
+    return is_rollout and affected == recovering and result.assessment.verdict is Verdict.OK
+
+
+def _describe_gains(result: ChangeResult, described: Collection[ObjectName]) -> str:
     """Return sentences on the workloads that a harmless script rolls out or scales.
 
-    Leave out what the summary of a rollout already says. The result is empty unless the verdict is
-    OK.
+    Leave out what the summary of a rollout already says, and the gains of the workloads in
+    `described`. The result is empty unless the verdict is OK.
     """
     if result.assessment.verdict is not Verdict.OK:
         return ""
@@ -209,7 +222,7 @@ def _describe_gains(result: ChangeResult) -> str:
     summarized = result.summaries if main_summary(result) else ()
     final_states = []
     for effect in result.effects:
-        gains_pods = effect.after.min > effect.before
+        gains_pods = effect.after.min > effect.before and effect.workload not in described
         if effect.owner in scaled or (gains_pods and effect.owner not in summarized):
             final_states.append(
                 f"{effect.workload} with {effect.after.min} of {effect.wanted} pods Ready"

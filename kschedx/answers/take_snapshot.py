@@ -26,6 +26,7 @@ from kschedx.model.api.volcano import PodGroup
 from kschedx.model.cluster.history.saving import with_history
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.revisions import with_template_facts
+from kschedx.model.cluster.rollbacks import with_revisions_saved
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot import kinds
 from kschedx.model.snapshot.admission.field_owners import with_field_owners
@@ -105,7 +106,8 @@ def take_snapshot(  # noqa: PLR0913 - the options of the command
         # Trim the snapshot, and then add back from the original what later commands need.
         saved = with_field_owners(trim_snapshot(snapshot, with_messages=with_messages), snapshot)
         saved = with_template_facts(saved, snapshot, with_messages=with_messages)
-        saved = with_history(with_unread_fields_saved(saved, snapshot), snapshot)
+        saved = with_revisions_saved(with_unread_fields_saved(saved, snapshot), snapshot)
+        saved = with_history(saved, snapshot)
         unread_custom_kinds = frozenset(filter(_CUSTOM_KIND.fullmatch, snapshot.unread))
         saved = replace(saved, unread=unread_custom_kinds | saved.unread)
         saved = with_short_digests(saved) if with_tables else saved

@@ -331,6 +331,9 @@ class RolloutInScript(Rollout, kw_only=True):
             later=self._later_steps,
         )
 
+    def amended(self, owner: Owner, amend: Callable[[Any], Any]) -> Self:
+        return replace(super().amended(owner, amend), script=self.script.amended(owner, amend))
+
     def changes_other_objects(self, result: Result) -> bool:
         for end in SimulatedScript(self.script, result).ends:
             for write in end.request.sent_writes:

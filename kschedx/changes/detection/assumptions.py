@@ -19,6 +19,7 @@ from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.ownership import pods_of, templates_of
 from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.rollbacks import returns_to_running_revision
 from kschedx.model.snapshot.admission.start_settings import start_settings_of
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -94,6 +95,8 @@ def _assumption_about(
     if versions is None:
         return Assumption(without_api_group(name), fields)
     old, new = versions
+    if returns_to_running_revision(new, before):
+        return Assumption(name, ())
     new_images = tuple(image for image in _images_of(new) if image not in _images_of(old))
     # Images are named apart, and a new workload has no changed fields.
     fields = tuple(field for field in fields if field != "image") if old else ()

@@ -22,6 +22,9 @@ SAVE_ALL_PODS: Final = Row(
     "save all pods with kschedx snapshot, or kubectl cluster-info dump --all-namespaces. "
     "If the input has them all, add --complete",
 )
+SAVE_AGAIN: Final = Row(
+    Label.CHECK, "ask the live cluster, or take a new snapshot without --redact"
+)
 
 
 def how_to_save_rows(snapshot: Snapshot, *kinds: str) -> tuple[Row, ...]:

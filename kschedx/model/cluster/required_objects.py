@@ -20,9 +20,12 @@ from kschedx.base.record import Record, cached_property, replace
 from kschedx.model.api.core import ServiceAccount
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
+from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.needs import NeedKind
 from kschedx.model.cluster.ownership import pods_of
+from kschedx.model.cluster.revisions import revisions_of
+from kschedx.model.cluster.rollbacks import has_ready_pod
 from kschedx.model.cluster.start_obstacles import KeyMismatch, StartObstacle
 from kschedx.model.snapshot.admission.requirements import (
     RequiredObject,
@@ -241,7 +244,15 @@ def required_by_ready_pods(cluster: Snapshot, namespace: str) -> set[RequiredObj
         for workload in cluster.in_namespace(kind, namespace).values():
             if has_only_ready_pods(workload, cluster):
                 required |= requirements_met_by_running(workload, cluster)
+            # During a rollout, the old pods show what their own revision requires.
+            for revision in _older_revisions_with_ready_pods(workload, cluster):
+                required |= requirements_met_by_running(revision, cluster)
     return required
+
+
+def _older_revisions_with_ready_pods(workload: Workload, cluster: Snapshot) -> Iterator[Revision]:
+    older = revisions_of(workload, cluster)[1:]
+    return (revision for revision in older if has_ready_pod(revision, workload, cluster))
 
 
 def requirements_met_by_running(item: Object | None, cluster: Snapshot) -> set[RequiredObject]:

@@ -23,6 +23,7 @@ from kschedx.model.api.meta import Struct
 from kschedx.model.api.numbers import parse_integer
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.pod_fields import Trait, fields_without
+from kschedx.model.api.workloads.leaderworkerset import TEMPLATE_REVISION_LABEL
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.revision import ControllerRevision, Revision
 from kschedx.model.api.workloads.rollable import Rollable
@@ -245,6 +246,8 @@ def is_of_revision(pod: Pod, revision: Revision) -> bool:
     """Return whether a pod of the revision's workload was made from that revision."""
     if revision.owns_pods:  # a ReplicaSet, as opposed to a ControllerRevision
         return owner_of(pod.metadata) == Owner.of(revision)
+    if label := revision.metadata.labels.get(TEMPLATE_REVISION_LABEL):  # of a LeaderWorkerSet
+        return pod.labels.get(TEMPLATE_REVISION_LABEL) == label
     # The label has the revision's whole name for a StatefulSet, and only its hash for a DaemonSet.
     return f"-{revision.name}".endswith(f"-{pod.labels.get(REVISION_LABEL)}")
 

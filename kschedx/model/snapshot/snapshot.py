@@ -83,6 +83,12 @@ def with_annotation(item: T, key: str, value: str | Struct | tuple[Struct, ...])
     return replace(item, metadata=replace(item.metadata, annotations=annotations))
 
 
+def without_annotations(item: T, keys: Collection[str]) -> T:
+    """Return the object without the annotations that have these keys."""
+    annotations = {k: v for k, v in item.metadata.annotations.items() if k not in keys}
+    return replace(item, metadata=replace(item.metadata, annotations=annotations))
+
+
 def decode_annotation(item: Object, key: str, kind: type[V]) -> V | None:
     """Return the JSON in an annotation as a value of this type; None if absent or unreadable."""
     try:

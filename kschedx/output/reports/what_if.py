@@ -14,10 +14,11 @@ from kschedx.advice.fix import Fix, fix_by_number
 from kschedx.base.errors import KschedxError
 from kschedx.base.published import Hidden, NodeNames, published
 from kschedx.base.record import Record
-from kschedx.base.words import Paragraph, as_sentence, join_few_names
+from kschedx.base.words import Paragraph, as_sentence, inflect, join_few_names
 from kschedx.changes.scenarios.rollout.report import Search
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.blamed_part import BlamedPart
+from kschedx.changes.verdicts.broken_workload import BrokenWorkload
 from kschedx.changes.verdicts.fragility import Fragility
 from kschedx.changes.verdicts.risk import ChangeOutcome, Risk, Verdict
 from kschedx.model.cluster.references import ObjectName
@@ -88,6 +89,11 @@ class ScriptReport(WhatIfReport, kw_only=True):
     commands: tuple[TriedCommand, ...]
     undone: tuple[str, ...] = ()
     """Clauses on the autoscalers, deploy tools and operators that would undo a command."""
+    already_broken: tuple[BrokenWorkload, ...] = ()
+    """The workloads that are stuck or lack pods before, and that the commands touch or help.
+
+    One whose rollout the commands start in vain is not among them: it has the risk `stuck`.
+    """
     blamed: tuple[BlamedPart, ...] = ()
     """The fewest parts of the change without which its worst risk is gone; empty if unknown."""
     rollout: RolloutReport | None = None
@@ -96,6 +102,40 @@ class ScriptReport(WhatIfReport, kw_only=True):
     """The script's drains, up to the first that gets stuck; null if it has none."""
     error: Hidden[KschedxError | None] = None
     """The error with which the script is refused, if it changes nothing because of that."""
+
+    @published
+    def message(self) -> str:
+        """The verdict, and whether the workloads that were broken recover."""
+        if self.only_fails_to_help:
+            subject = "the script" if len(self.commands) > 1 else "the command"
+            stuck = self.already_broken[0]
+            return f"{Verdict.OK.word}: {subject} would do no harm, but {stuck.message}"
+        sentences = [self.assessment.text(self.prediction)]
+        recovering = [broken for broken in self.already_broken if broken.recovers]
+        if len(recovering) == 1:
+            # The verdict on a single rollout names the workload already.
+            is_named = self.rollout is not None and self._affects_only(recovering[0])
+            sentences.append(recovering[0].describe("It") if is_named else recovering[0].message)
+        elif recovering:
+            names = [str(broken.workload) for broken in recovering]
+            sentences.append(f"{join_few_names(names)} recover.")
+        if names := [str(one.workload) for one in self.already_broken if not one.recovers]:
+            sentences.append(
+                f"{join_few_names(names)} {inflect(len(names), 'stays', 'stay')} stuck."
+            )
+        return " ".join(sentences)
+
+    @property
+    def only_fails_to_help(self) -> bool:
+        """Whether the commands are harmless, and about one workload, which stays stuck."""
+        if len(self.already_broken) != 1 or self.assessment.verdict is not Verdict.OK:
+            return False
+        (broken,) = self.already_broken
+        stops_no_pod = self.drain is None and not any(effect.dips for effect in self.effects)
+        return not broken.recovers and stops_no_pod and self._affects_only(broken)
+
+    def _affects_only(self, broken: BrokenWorkload) -> bool:
+        return all(effect.workload == broken.workload for effect in self.effects)
 
 
 class FailureReport(WhatIfReport, kw_only=True):

@@ -13,7 +13,7 @@ from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object
 from kschedx.model.api.release import Release
 from kschedx.model.api.schema import Value
-from kschedx.model.api.workloads.workload import runs_to_completion
+from kschedx.model.api.workloads.workload import Workload, runs_to_completion
 from kschedx.model.snapshot.admission.pod_security import template_in
 from kschedx.model.snapshot.admission.unread_fields import (
     volumes_in,
@@ -87,10 +87,12 @@ class Proposal(Record, kw_only=True):
             return True
         if self.manifest is None:
             return False  # an edit shows only the fields that it sets
-        # A workload's manifest without a selector is only a fragment, unless it is that of a Job.
-        has_selector = value_at(self.manifest, "spec.selector") is not None
         # Without `update`, the object is new or no workload, and its manifest counts as complete.
-        return self.update is None or has_selector or runs_to_completion(self.update.item)
+        if self.update is None or value_at(self.manifest, "spec.selector") is not None:
+            return True
+        # A workload's manifest without a selector is only a fragment, unless its kind needs none.
+        item = self.update.item
+        return runs_to_completion(item) or (isinstance(item, Workload) and bool(item.name_label))
 
     def with_typed_object(self, cluster: Snapshot, release: Release) -> Self:
         """Return a copy with `new` and `update` filled in. Raises WrongTypeError."""

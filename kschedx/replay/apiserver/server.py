@@ -80,7 +80,7 @@ from kschedx.replay.apiserver.preconditions import (
     uid_without_object,
 )
 from kschedx.replay.apiserver.proposal import Proposal
-from kschedx.replay.apiserver.revisions import Revisions
+from kschedx.replay.apiserver.revisions import Revisions, without_revision_name
 from kschedx.replay.apiserver.rules import Steps
 from kschedx.replay.apiserver.validation import as_invalid, is_placeholder, problems_of
 from kschedx.replay.apiserver.write import DryRunResult, Write, schema_in
@@ -504,7 +504,7 @@ class Server:
             may_hide_change = not proposal.is_whole and new.templates == old.templates
             if may_hide_change and (fields := describe_added_settings(old, new, self.initial)):
                 new = new.with_template_annotation(CHANGED_FIELDS_ANNOTATION, fields)
-            new = self.revisions.add(old, new, (proposal.before, proposal.after), with_start)
+            new = self.revisions.add(old, new, proposal, with_start)
         elif isinstance(new, Workload) and old is None:
             new = with_start(new)
         elif isinstance(new, PodOwner) and new.runs_on_schedule:
@@ -520,7 +520,8 @@ class Server:
         )
         if isinstance(new, PodOwner) and (invalid := next(pod_problems, None)):
             new = new.with_template_annotation(INVALID_POD_ANNOTATION, invalid.message)
-        self.known.store(write.name, KnownDocument(proposal.after, proposal.is_whole))
+        after = without_revision_name(proposal.after)
+        self.known.store(write.name, KnownDocument(after, proposal.is_whole))
         if new is not None:
             self.snapshot = self.snapshot.with_objects([new])
         return replace(write, new=new)

@@ -15,6 +15,7 @@ pod whose fate is unknown is tried on each node where it could be in the way.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import partial
 from itertools import pairwise
 from typing import Any, Self
 
@@ -28,7 +29,13 @@ from kschedx.model.cluster.clock import Timing
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.pod_creation import CreationRefusal
 from kschedx.model.cluster.quotas import POD_OBJECTS, QuotaRefusal
-from kschedx.model.cluster.revisions import without_hash
+from kschedx.model.cluster.revisions import revision_number, without_hash
+from kschedx.model.cluster.rollbacks import (
+    POSSIBLE_REVISION_ANNOTATION,
+    has_saved_fields_of,
+    revision_named,
+    rolled_back_to,
+)
 from kschedx.replay.engine.causes.simulation import Unknown
 from kschedx.replay.simulate.autoscaler import mark_unknown_scale_ups
 from kschedx.replay.simulate.change import Apply, Change, EvictByTaints, Settle, Step
@@ -320,12 +327,14 @@ class SimulatedRollout(Record, dict=True):
         """The pod that the rollout waits for; None if all pods are available.
 
         If there are several, a pod without a node is preferred. For a workload with ReplicaSets,
-        terminating pods come last, since a rolling update does not wait for them.
+        terminating and old pods come last, since a rolling update does not wait for them.
         """
-        uses_replica_sets = self.item.uses_replica_sets
+        if not self.item.uses_replica_sets:
+            return min(self.not_ready, key=lambda live: bool(live.node), default=None)
+        old_keys = {live.key for live in self.old_pods}
         return min(
             self.not_ready,
-            key=lambda live: (bool(live.node), live.terminating and uses_replica_sets),
+            key=lambda live: (live.key in old_keys, bool(live.node), live.terminating),
             default=None,
         )
 
@@ -423,6 +432,22 @@ class SimulatedRollout(Record, dict=True):
         if later_rollout.simulate(self.choices.repeat()).succeeds != self.succeeds:
             nodes = join_few_names(sorted({live.node for live in evicted}))
             self.world.not_checked[str(self.owner)] = Unknown.TAINT_EVICTS.of(nodes)
+
+    def check_possible_rollback(self) -> None:
+        """Mark a stuck rollout as not checked if it may be a rollback, which would complete."""
+        snapshot = self.rollout.snapshot
+        name = self.item.metadata.annotations.get(POSSIBLE_REVISION_ANNOTATION, "")
+        revision = revision_named(name, self.item, snapshot)
+        if (
+            revision is None
+            or self.succeeds
+            or not has_saved_fields_of(self.item, revision, snapshot)
+        ):
+            return
+        as_rollback = partial(rolled_back_to, revision=revision, snapshot=snapshot)
+        if self.rollout.amended(self.owner, as_rollback).simulate().succeeds:
+            number = revision_number(revision) or revision.name
+            self.world.not_checked[str(self.owner)] = Unknown.MAY_BE_ROLLBACK.of(number)
 
     @property
     def pods_assumed_not_to_recover(self) -> list[LivePod]:

@@ -22,12 +22,14 @@ from typing import TYPE_CHECKING, Final
 from kschedx.base.record import replace
 from kschedx.base.work import Units, charge_work
 from kschedx.model.api.feature_gates import RESIZE_PREEMPTION_GATE
+from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.accounting import resize_may_evict
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.revisions import without_hash
+from kschedx.model.cluster.rollbacks import restored_revision
 from kschedx.replay.engine.causes.simulation import Unknown
 from kschedx.replay.simulate import kubelet, scheduling
 from kschedx.replay.simulate.autoscaler import AutoscalerLoop
@@ -194,9 +196,13 @@ class Simulation:
             world.dirty[owner] = None
             # Sync the ReplicaSet with this template too, as it may still lack a refused pod. For an
             # operator's workload, these are its pods' direct owners, which may not have been read.
+            restored = restored_revision(workload)
             for replica_set in world.store.replica_sets_of(owner):
                 stored = world.store.workloads.get(replica_set)
-                if stored is not None and without_hash(stored.template) == workload.template:
+                if stored is not None and stored.name == restored:
+                    world.set_workload(_with_annotations_of(workload.template, stored))
+                    world.dirty[replica_set] = None
+                elif stored is not None and without_hash(stored.template) == workload.template:
                     world.dirty[replica_set] = None
             reconcile(world)
         world.last_change = world.now
@@ -328,6 +334,16 @@ class Simulation:
             # The scheduler has paused so that this controller can replace its pod first.
             reconcile(world)
             world.scheduler_waits_for = None
+
+
+def _with_annotations_of(restored: PodTemplate, replica_set: Workload) -> Workload:
+    """Give a ReplicaSet the annotations that kschedx has added to its restored template.
+
+    The two templates are then equal again, so that the controller takes this ReplicaSet back.
+    """
+    for key, value in restored.metadata.annotations.items():
+        replica_set = replica_set.with_template_annotation(key, value)
+    return replica_set
 
 
 def _doubt_resizes(world: World) -> None:

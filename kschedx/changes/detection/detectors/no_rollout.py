@@ -39,6 +39,7 @@ from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.quotas import REPLICA_SETS, QuotaRefusal, ephemeral_claim_refusals
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.revisions import with_restart_annotation
+from kschedx.model.cluster.rollbacks import may_be_rolled_back
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.kinds import BY_TYPE, WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
@@ -128,7 +129,13 @@ def _check_next_rollout(
         obstacle = _summarize_rollout(next_rollout) if gets_stuck else None
     else:  # a test of one extra pod gives the same answer faster
         obstacle = _why_no_extra_pod(start.world, change.plane.scheduler, target)
-    if obstacle is None or _was_stuck(change, target):
+    if obstacle is None:
+        return
+    # The change is not to blame if a rollout would get stuck without it too. Some commands ask for
+    # such older problems as well, but a rollback must not fail because of one.
+    reports_existing = change.options.reports_existing_problems
+    was_stuck = (may_be_rolled_back(item) or not reports_existing) and _was_stuck(change, target)
+    if was_stuck and not reports_existing:
         return
     if why := _why_new_node_is_unknown(start.world, target):
         origin = _build_origin(name, f"the next rollout of {name} is not checked", Summary(why))
@@ -145,7 +152,7 @@ def _check_next_rollout(
         isolated = RolloutResult.assess_alone(
             rollout, change.detect, undo=is_apply and change.options.undo
         )
-    if isolated and isolated.outcome is RolloutOutcome.DEADLOCK:
+    if isolated and isolated.outcome is RolloutOutcome.DEADLOCK and not was_stuck:
         topic = RiskTopic.NEVER_ROLLS
         headline = f"no later rollout of {name} could complete"
     else:
@@ -183,12 +190,8 @@ def _needs_simulation(change: ChangeResult, target: Target, item: Rollable) -> b
 
 
 def _was_stuck(change: ChangeResult, target: Target) -> bool:
-    """Return whether a rollout would get stuck without the change too, which is then not to blame.
-
-    Always return False with `reports_existing_problems`, which asks for such older problems as
-    well.
-    """
-    if change.options.reports_existing_problems or (old := as_rollable(target.before)) is None:
+    """Return whether a rollout would get stuck without the change too."""
+    if (old := as_rollable(target.before)) is None:
         return False
     restart = Rollout(change.plane, change.world.initial.snapshot, [with_restart_annotation(old)])
     return not restart.simulate().succeeds

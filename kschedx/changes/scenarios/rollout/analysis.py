@@ -15,7 +15,13 @@ from kschedx.changes.scenarios.rollout.assumptions import (
     assumption_on_grace_period,
     deciding_assumptions,
 )
-from kschedx.changes.scenarios.rollout.change import RESTARTED, action_of, differences, is_under_way
+from kschedx.changes.scenarios.rollout.change import (
+    RESTARTED,
+    ROLLBACK,
+    action_of,
+    differences,
+    is_under_way,
+)
 from kschedx.changes.scenarios.rollout.new_pods import extra_pods, search_blocking_pod
 from kschedx.changes.scenarios.rollout.report import ArrivalSearch, RolloutOutcome, RolloutRun
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
@@ -204,6 +210,10 @@ class RolloutAnalysis(Record, dict=True):
         return f"{action or action_if_unchanged} {self.worst.owner}"
 
     @property
+    def is_rollback(self) -> bool:
+        return self.stored is not None and action_of(self.stored, self.worst.item) == ROLLBACK
+
+    @property
     def only_scales(self) -> bool:
         return self.stored is not None and action_of(self.stored, self.worst.item) == "scaling"
 
@@ -259,6 +269,8 @@ class RolloutAnalysis(Record, dict=True):
             clause += f" in about {format_rounded(seconds)}"
             if self._waits_for_probes:
                 clause += f" {self.worst.world.timing.start_time_caveat}"
+        elif self.is_rollback and "ready" not in event_counts(self.worst):
+            return f"{clause} at once"  # its old pods are all still there
         for effect in effects:
             if effect.owner == self.worst.owner and effect.expected:
                 clause += f", {ready_clause(effect)}"
@@ -276,6 +288,8 @@ def _add_doubts(worst: SimulatedRollout, best: SimulatedRollout) -> None:
     """Mark the worst run as not checked, if its outcome depends on something unknown."""
     if worst.succeeds:
         mark_uncertain_new_pods(worst.world, [worst.rollout.owner])
+    else:
+        worst.check_possible_rollback()
     # If the runs differ, the answer is "at risk" anyway, so these simulations are not needed.
     if worst.succeeds == best.succeeds:
         worst.check_taint_evictions()

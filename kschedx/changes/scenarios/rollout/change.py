@@ -24,6 +24,7 @@ from kschedx.model.api.workloads.workload import (
 )
 from kschedx.model.cluster.ownership import is_part_of_workload, pods_of
 from kschedx.model.cluster.revisions import revisions_of, with_restart_annotation
+from kschedx.model.cluster.rollbacks import restored_revision
 from kschedx.model.cluster.workload_progress import outdated_pod_keys
 from kschedx.model.snapshot.admission.unread_fields import without_added_annotations
 from kschedx.model.snapshot.kinds import ROLLED_OUT
@@ -31,6 +32,8 @@ from kschedx.model.snapshot.snapshot import Snapshot
 
 RESTARTED: Final = "restarted with the same template"
 """The phrase that `differences` returns for a restart, as with `kubectl rollout restart`."""
+ROLLBACK: Final = "the rollback of"
+"""The words that `action_of` returns if a workload gets the template of an earlier revision."""
 _UNFINISHED_REASONS: Final = ("ReplicaSetUpdated", "ProgressDeadlineExceeded")
 """The reasons of the condition Progressing while a Deployment has not finished its rollout."""
 
@@ -146,7 +149,7 @@ def with_replicas(item: Rollable, replicas: int) -> Rollable:
 
 
 def action_of(old: Rollable, new: Rollable) -> str:
-    """Return "a restart of", "scaling" or "the rollout of", to precede the workload's name.
+    """Return words such as "a restart of" or "scaling", to precede the workload's name.
 
     Return "" if nothing changes.
     """
@@ -155,7 +158,7 @@ def action_of(old: Rollable, new: Rollable) -> str:
         return "a restart of"
     if changes != (RESTARTED,) and _changed_template(old, new) is None:
         return "scaling" if changes else ""
-    return "the rollout of"
+    return ROLLBACK if restored_revision(new) else "the rollout of"
 
 
 def differences(old: Rollable, new: Rollable) -> tuple[str, ...]:

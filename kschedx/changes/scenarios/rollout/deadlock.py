@@ -293,6 +293,10 @@ class DeadlockCause(Record, dict=True):
         step = self.run.strategy_step
         limits = item.replica_limits
         needs_room = self._new_pod_needs_room()
+        if stuck_pod and self._waits_for_old_pod(stuck_pod):
+            name = stuck_pod.pod.name
+            text = f"{name} keeps its template: with OrderedReady, it must be Ready to be replaced"
+            yield Row(Label.STRATEGY, text)
         if not old_count:
             return
         if item.one_per_node and item.has_simple_rollout:
@@ -317,6 +321,12 @@ class DeadlockCause(Record, dict=True):
             yield Row(
                 Label.STRATEGY, f"{item.why_no_pod_may_be_unavailable}, so no old pod stops first"
             )
+
+    def _waits_for_old_pod(self, live: LivePod) -> bool:
+        """Return whether the controller waits for a Pending pod that it would have to replace."""
+        item = self.rollout.item
+        is_old_and_pending = live in self.rollout.old_pods and not live.node
+        return is_old_and_pending and item.creates_pods_in_order and not item.replaces_waiting_pods
 
     def _new_pod_needs_room(self) -> bool:
         """Return whether a new pod lacks what an old pod may hold: a node, a volume or quota."""

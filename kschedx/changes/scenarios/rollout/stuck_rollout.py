@@ -21,7 +21,8 @@ from kschedx.model.api.workloads.rollable import Rollable, as_rollable
 from kschedx.model.cluster.clock import format_duration
 from kschedx.model.cluster.names import relative_name
 from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.revisions import previous_revision, revision_number, template_of_revision
+from kschedx.model.cluster.revisions import previous_revision, revision_number
+from kschedx.model.cluster.rollbacks import rolled_back_to
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.simulate.change import DeletePods, Settle
 from kschedx.replay.simulate.controllers.templates import pod_from_template
@@ -119,11 +120,11 @@ class StuckRollout(Record, dict=True):
         target = ""
         if is_under_way(old, rollout.snapshot) and not old.update_state:
             previous = previous_revision(old, rollout.snapshot)
-            if previous is None or not template_of_revision(previous).spec.containers:
+            if previous is None or not old.with_templates_in(previous).template.spec.containers:
                 return None
             number = revision_number(previous)
             target = f"revision {number}" if number else "the previous revision"
-            old = old.with_template(template_of_revision(previous))
+            old = rolled_back_to(old, previous, rollout.snapshot)
 
         latest = rollout.steps[-1]
         if latest.templates == old.templates:

@@ -19,8 +19,9 @@ from kschedx.base.record import field, replace
 from kschedx.model.api.json_patch import Operation
 from kschedx.model.api.meta import IntOrString, LabelSelector, ObjectMeta, OwnerReference, Struct
 from kschedx.model.api.numbers import Int32, parse_integer, scaled_value
-from kschedx.model.api.pod import Pod, PodTemplate
+from kschedx.model.api.pod import Affinity, Pod, PodAffinity, PodAffinityTerm, PodTemplate
 from kschedx.model.api.validation import InvalidField
+from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.strategy import RolloutLimits, StrategyChange, int_or_percent
 from kschedx.model.api.workloads.workload import (
@@ -296,6 +297,37 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
         source = self.spec.workload_ref
         return None if source is None else OwnerReference(source.kind, source.name)
 
+    @property
+    def role_metadata(self) -> tuple[ObjectMeta, ObjectMeta]:
+        """The extra labels and annotations of new pods, and those of stable pods."""
+        new = self.canary.canary_metadata
+        stable = self.canary.stable_metadata
+        if (blue_green := self.spec.strategy.blue_green) is not None:
+            new = blue_green.preview_metadata
+            stable = blue_green.active_metadata
+        return new or ObjectMeta(), stable or ObjectMeta()
+
+    def without_controller_additions(self, template: PodTemplate) -> PodTemplate:
+        """Return a ReplicaSet's template without the metadata and anti-affinity that Argo adds."""
+        added = {ROLLOUT_HASH_LABEL}
+        for role_metadata in self.role_metadata:
+            added.update(role_metadata.labels, role_metadata.annotations)
+        metadata = ObjectMeta(
+            labels={k: v for k, v in template.metadata.labels.items() if k not in added},
+            annotations={k: v for k, v in template.metadata.annotations.items() if k not in added},
+        )
+        affinity = template.spec.affinity or Affinity()
+        terms = affinity.pod_anti_affinity or PodAffinity()
+        required = (term for term in terms.required if not _is_added_by_argo(term))
+        preferred = (one for one in terms.preferred if not _is_added_by_argo(one.pod_affinity_term))
+        terms = PodAffinity(tuple(required), tuple(preferred))
+        affinity = replace(affinity, pod_anti_affinity=None if terms == PodAffinity() else terms)
+        spec = replace(template.spec, affinity=None if affinity == Affinity() else affinity)
+        return PodTemplate(metadata=metadata, spec=spec)
+
+    def with_templates_in(self, revision: Revision) -> Self:
+        return self.with_template(self.without_controller_additions(revision.template))
+
     def with_template_of(self, source: Workload) -> Self:
         return replace(self, referenced=ReferencedTemplate(source.template, source.selector))
 
@@ -514,3 +546,9 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
                     index += 1
                 previous_weight = step.set_weight
             index += 1
+
+
+def _is_added_by_argo(term: PodAffinityTerm) -> bool:
+    """Return whether this is the anti-affinity term that Argo Rollouts adds against stable pods."""
+    rules = term.label_selector.match_expressions if term.label_selector is not None else ()
+    return any(rule.key == ROLLOUT_HASH_LABEL and rule.operator == "In" for rule in rules)

@@ -22,6 +22,7 @@ from kschedx.model.api.numbers import Int32, parse_integer, scaled_value
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.storage import PersistentVolumeClaimTemplate
 from kschedx.model.api.validation import InvalidField
+from kschedx.model.api.workloads.revision import ControllerRevision, LeaderWorkerTemplate, Revision
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.strategy import RolloutLimits
 from kschedx.model.api.workloads.workload import Scalable, WorkloadCondition
@@ -52,14 +53,6 @@ _WORKER: Final = 1
 _SIZE_ANNOTATION: Final = f"{_PREFIX}size"
 _LEADER_PATH: Final = ("leaderWorkerTemplate", "leaderTemplate")
 _WORKER_PATH: Final = ("leaderWorkerTemplate", "workerTemplate")
-
-
-class LeaderWorkerTemplate(Struct, frozen=True):
-    leader_template: PodTemplate | None = None
-    worker_template: PodTemplate = PodTemplate()
-    size: Int32 | None = None
-    restart_policy: str = ""
-    volume_claim_templates: tuple[PersistentVolumeClaimTemplate, ...] = ()
 
 
 class GroupRollingUpdate(Struct, frozen=True):
@@ -195,6 +188,11 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
             leader_template=other_group.leader_template,
             worker_template=other_group.worker_template,
         )
+        return self._with_spec(leader_worker_template=group)
+
+    def with_templates_in(self, revision: Revision) -> Self:
+        spec = revision.data.spec if isinstance(revision, ControllerRevision) else None
+        group = (spec and spec.leader_worker_template) or LeaderWorkerTemplate()
         return self._with_spec(leader_worker_template=group)
 
     @property

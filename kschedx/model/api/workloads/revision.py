@@ -10,8 +10,9 @@ Upstream: api/apps/v1 (v1.35.4).
 from typing import ClassVar
 
 from kschedx.model.api.meta import Object, Struct
-from kschedx.model.api.numbers import Int64
+from kschedx.model.api.numbers import Int32, Int64
 from kschedx.model.api.pod import PodTemplate
+from kschedx.model.api.storage import PersistentVolumeClaimTemplate
 
 
 class Revision(Object, frozen=True, kw_only=True):
@@ -22,6 +23,8 @@ class Revision(Object, frozen=True, kw_only=True):
 
     If not, the workload owns the pods, and a label on each pod names its revision.
     """
+    spec_path: ClassVar[str] = "spec"
+    """The path of the part that has the pod template, as the spec of the workload does."""
 
     @property
     def template(self) -> PodTemplate:
@@ -33,8 +36,20 @@ class Revision(Object, frozen=True, kw_only=True):
         return 0
 
 
+class LeaderWorkerTemplate(Struct, frozen=True):
+    """The pod templates of a LeaderWorkerSet, and the other settings that its revisions keep."""
+
+    leader_template: PodTemplate | None = None
+    worker_template: PodTemplate = PodTemplate()
+    size: Int32 | None = None
+    restart_policy: str = ""
+    volume_claim_templates: tuple[PersistentVolumeClaimTemplate, ...] = ()
+
+
 class RevisionSpec(Struct, frozen=True):
     template: PodTemplate | None = None
+    leader_worker_template: LeaderWorkerTemplate | None = None
+    """The templates of a LeaderWorkerSet, which has no `template`."""
 
 
 class RevisionData(Struct, frozen=True):
@@ -46,6 +61,8 @@ class ControllerRevision(Revision, frozen=True, kw_only=True):
 
     revision: Int64 = 0
     data: RevisionData = RevisionData()
+
+    spec_path: ClassVar[str] = "data.spec"
 
     @property
     def template(self) -> PodTemplate:

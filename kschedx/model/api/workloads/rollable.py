@@ -11,7 +11,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import ClassVar, Self
 
+from kschedx.base.record import replace
 from kschedx.model.api.meta import Object
+from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.strategy import StrategyChange
 from kschedx.model.api.workloads.workload import REVISION_LABEL, Templated
 
@@ -32,6 +34,17 @@ class Rollable(Templated, frozen=True, kw_only=True):
     @property
     def replaces_pods(self) -> bool:
         return True
+
+    def with_templates_in(self, revision: Revision) -> Self:
+        """Return a copy with the pod templates that the workload had in one of its revisions.
+
+        They have no containers if the input does not show them.
+        """
+        metadata = revision.template.metadata
+        labels = {k: v for k, v in metadata.labels.items() if k != self.revision_label}
+        return self.with_template(
+            replace(revision.template, metadata=replace(metadata, labels=labels))
+        )
 
     @property
     def deletes_pods_of_members(self) -> bool:

@@ -52,6 +52,8 @@ class FieldOwners(Struct, frozen=True):
     """Whether `own`, the fields that the last apply set, also lists API server defaults."""
     others: Fields = {}  # noqa: RUF012 - msgspec copies it
     """The fields that other managers, such as an autoscaler, have set since the last apply."""
+    has_unsaved_others: bool = False
+    """Whether other managers have set fields of the pod template that the snapshot file lacks."""
     kept: bool = False
     """Whether the object is protected from pruning. Only older snapshots use this flag."""
     pruned_last: bool = False
@@ -271,7 +273,10 @@ def _annotate(saved: Object, item: Object, source: Snapshot) -> Object:
         spec = dict.fromkeys(spec or ())
     # Keep only the paths of fields that the file has.
     owned = None if owners.own is None else paths_present_in(owners.own, spec)
-    owners = replace(owners, own=owned, others=paths_present_in(owners.others, spec))
+    others = paths_present_in(owners.others, spec)
+    lacks_others = others.get("f:template") != owners.others.get("f:template")
+    has_unsaved_others = owners.has_unsaved_others or lacks_others
+    owners = replace(owners, own=owned, others=others, has_unsaved_others=has_unsaved_others)
     return with_annotation(saved, FIELD_OWNERS_ANNOTATION, owners)
 
 

@@ -95,14 +95,15 @@ def changed_fields(
     or DaemonSet, pass `canonical`: these compare strings, so changing 1Gi to 1073741824 starts a
     rollout.
     """
-    old_stored = _normalize_template(old, quantity)
-    new_stored = _normalize_template(new, quantity)
+    old_stored = normalize_template(old, quantity)
+    new_stored = normalize_template(new, quantity)
     return sorted(set(_changed_names("template", old_stored, new_stored)))
 
 
-def _normalize_template(
-    template: Mapping[str, Any], quantity: Callable[[Any], Any]
+def normalize_template(
+    template: Mapping[str, Any], quantity: Callable[[Any], Any] = to_nano
 ) -> dict[str, Any]:
+    """Return a pod template with its defaults, and with `quantity` applied to each quantity."""
     return {
         "metadata": _normalize(template.get("metadata") or {}, "metadata", quantity),
         "spec": _normalize(template.get("spec") or {}, _POD, quantity),

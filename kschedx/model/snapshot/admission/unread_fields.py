@@ -56,7 +56,17 @@ ACCOUNT_ANNOTATION: Final = "kschedx.io/service-account"
 """The annotation with the ServiceAccount that the template of a manifest names."""
 REAL_POD_ANNOTATION: Final = "kschedx.io/real-pod"
 """Marks a template for which a server-side dry run has returned the actual pod."""
+RESTORED_ANNOTATION: Final = "kschedx.io/restored-revision"
+"""Marks a template that a rollback has restored, and names its revision."""
+UNREAD_FIELD_ANNOTATIONS: Final = (
+    TRAITS_ANNOTATION,
+    ACCOUNT_ANNOTATION,
+    REQUIRES_ANNOTATION,
+    START_ANNOTATION,
+)
+"""The annotations in which an object keeps its unread fields."""
 ADDED_TEMPLATE_ANNOTATIONS: Final = (
+    RESTORED_ANNOTATION,
     START_ANNOTATION,
     REQUIRES_ANNOTATION,
     ACCOUNT_ANNOTATION,
@@ -237,26 +247,30 @@ def with_unread_fields_saved(saved: Snapshot, source: Snapshot) -> Snapshot:
     annotated: list[Object] = []
     for kind in KINDS_WITH_FULL_TEMPLATE:
         for key, item in source.all(kind).items():
-            # There are many revisions, such as ReplicaSets. They get only their traits, and only
-            # in namespaces that enforce a Pod Security level.
-            if isinstance(item, Revision) and item.metadata.controller:
-                if SecurityLevel.of(item.namespace, source, Release()):
-                    annotated.append(with_traits(saved.all(kind)[key], traits_of(item, source)))
-                continue
-            stored = with_traits(saved.all(kind)[key], traits_of(item, source))
-            if (required := requirements_of(item, source)) is not None:
-                stored = with_annotation(stored, REQUIRES_ANNOTATION, required)
-            if account := service_account_of(item, source):
-                stored = with_annotation(stored, ACCOUNT_ANNOTATION, account)
-            if (settings := start_settings_of(item, source)) is not None:
-                stored = with_annotation(stored, START_ANNOTATION, settings.without_setup)
-            annotated.append(stored)
+            stored = saved.all(kind)[key]
+            if not (isinstance(item, Revision) and item.metadata.controller):
+                annotated.append(with_saved_unread_fields(stored, item, source))
+            # Most revisions have their workload's template. `with_revisions_saved` does the others.
+            elif SecurityLevel.of(item.namespace, source, Release()):
+                annotated.append(with_traits(stored, traits_of(item, source)))
     for key, item in source.all(ServiceAccount).items():
         if required := requirements_of(item, source):
             annotated.append(
                 with_annotation(saved.all(ServiceAccount)[key], REQUIRES_ANNOTATION, required)
             )
     return saved.with_objects(annotated)
+
+
+def with_saved_unread_fields(stored: T, item: Object, source: Snapshot) -> T:
+    """Give `stored`, the form of `item` in a snapshot file, the unread fields that it may have."""
+    stored = with_traits(stored, traits_of(item, source))
+    if (required := requirements_of(item, source)) is not None:
+        stored = with_annotation(stored, REQUIRES_ANNOTATION, required)
+    if account := service_account_of(item, source):
+        stored = with_annotation(stored, ACCOUNT_ANNOTATION, account)
+    if (settings := start_settings_of(item, source)) is not None:
+        stored = with_annotation(stored, START_ANNOTATION, settings.without_setup)
+    return stored
 
 
 def service_account_of(item: Object, snapshot: Snapshot) -> str | None:

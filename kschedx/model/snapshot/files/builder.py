@@ -34,7 +34,6 @@ from kschedx.model.snapshot.files import tables
 from kschedx.model.snapshot.files.convert import WrongTypeError, convert, keep_string_spellings
 from kschedx.model.snapshot.files.limits import ByteBudget
 from kschedx.model.snapshot.files.old_versions import to_current_version
-from kschedx.model.snapshot.kept_originals import KeptOriginals
 from kschedx.model.snapshot.kinds import Kind
 from kschedx.model.snapshot.managed_fields import MANAGED_FIELDS_SUMMARIZERS
 from kschedx.model.snapshot.other_objects import (
@@ -106,8 +105,7 @@ class SnapshotBuilder:
         """Warnings about files that seem to lack their end."""
         self._annotations: dict[str, str] = {}
         """The annotations that `kschedx snapshot` puts on its List, such as the version."""
-        self._kept_originals = KeptOriginals()
-        self._originals = self._kept_originals.by_key
+        self._originals: dict[tuple[type[Object], str], Original] = {}
         self._unread_objects: dict[tuple[str, str, str], Original] = {}
         """The objects of kinds that kschedx has no type for, by (kind, namespace, name)."""
         self._name_counters: dict[tuple[type[Object], str, str], Iterator[int]] = {}
@@ -241,7 +239,9 @@ class SnapshotBuilder:
             # An earlier original would belong to the object that was just replaced.
             self._originals.pop(type_and_key, None)
             if not self._in_saved_list:
-                self._kept_originals.add(type_and_key, item, original)
+                # A copy of raw JSON, so that the text of the whole file can be freed.
+                kept = original if isinstance(original, dict) else bytes(original)
+                self._originals[type_and_key] = kept
 
     def _add_metrics(self, item: PodMetrics, source: Source) -> None:
         """Add a pod's metrics. They are optional, so faulty or repeated ones cause no message."""

@@ -49,7 +49,6 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.snapshot.files.old_versions import may_need_conversion
 from kschedx.model.snapshot.files.parts import PART_BYTES, ListParts, NotStreamableError
 from kschedx.model.snapshot.files.sources import Document
-from kschedx.model.snapshot.kept_originals import KeptOriginals
 from kschedx.model.snapshot.kinds import Kind
 from kschedx.model.snapshot.live import discovery
 from kschedx.model.snapshot.live.client import (
@@ -60,7 +59,7 @@ from kschedx.model.snapshot.live.client import (
 )
 from kschedx.model.snapshot.managed_fields import MANAGED_FIELDS_SUMMARIZERS
 from kschedx.model.snapshot.other_objects import reduce_to_other_object
-from kschedx.model.snapshot.snapshot import key_of
+from kschedx.model.snapshot.snapshot import Original, key_of
 
 ESSENTIAL_KINDS: Final[tuple[type[Object], ...]] = (Pod, Node)
 """Kinds without which scheduling cannot be evaluated at all."""
@@ -240,8 +239,7 @@ class Lister:
         """The seconds that the fastest request took; infinite until the server has responded."""
         self.served: discovery.Discovery | None = None
         """The kinds that the server serves; None until `discover` has succeeded."""
-        self._kept_originals = KeptOriginals()
-        self.originals = self._kept_originals.by_key
+        self.originals: dict[tuple[type[Object], str], Original] = {}
         """The listed objects with all their fields, for `Snapshot.originals`."""
 
     @property
@@ -473,8 +471,8 @@ class Lister:
                 map(MANAGED_FIELDS_SUMMARIZERS[kind.type], items, _decode_raw_page(body).items)
             )
         if kind.is_kept_whole:
-            for key, item, raw in zip(keys, items, _decode_raw_page(body).items, strict=True):
-                self._kept_originals.add((kind.type, key), item, raw)
+            for key, raw in zip(keys, _decode_raw_page(body).items, strict=True):
+                self.originals[kind.type, key] = bytes(raw)
         return page.metadata, dict(zip(keys, items, strict=True))
 
     def _get(

@@ -35,6 +35,10 @@ class Unknown(_ClauseTemplate):
     TOO_MANY_PODS = "only {} of its {} pods were simulated"
     CLAIM_DELETED = "claim {} is deleted while the pod uses it"
     DEFERRED_RESIZE = "a deferred resize may evict other pods"
+    MAY_BE_ROLLBACK = (
+        "it completes only if the template is exactly that of revision {}, "
+        "and the input lacks some of its fields, such as env"
+    )
     TAINT_EVICTS = "it depends on when a taint evicts the pods of {}"
     WEBHOOK_NOT_READY = "its pods need admission webhook {}, whose Service {} has no Ready pod"
     WEBHOOK_ADMITS_ITSELF = (

@@ -24,7 +24,7 @@ from kschedx.base.record import replace
 from kschedx.model.api.node import NO_EXECUTE, Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.daemonset import DaemonSet
-from kschedx.model.api.workloads.revision import ControllerRevision
+from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.workload import REVISION_LABEL
 from kschedx.model.cluster.daemon_pods import (
     DaemonNodeFilter,
@@ -46,12 +46,6 @@ from kschedx.replay.simulate.controllers.templates import (
 from kschedx.replay.simulate.kubelet import admission_failure
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
-
-
-def _hash_of(revision: ControllerRevision, item: DaemonSet) -> str:
-    """Return the hash by which the DaemonSet's pods name this revision in their label."""
-    label = revision.metadata.labels.get(REVISION_LABEL)
-    return label or revision.name.removeprefix(f"{item.name}-")
 
 
 def _target_node(live: LivePod) -> str:
@@ -466,6 +460,11 @@ class DaemonSetController(RevisionController[DaemonSet]):
     assumption: ClassVar[str] = "the DaemonSet updates its nodes in alphabetical order"
     _sync: _IncrementalSync | None = None
 
+    def name_of(self, revision: Revision) -> str:
+        # The pods of a DaemonSet have only the hash in their label.
+        label = revision.metadata.labels.get(REVISION_LABEL)
+        return label or revision.name.removeprefix(f"{self.owner.name}-")
+
     def initial_revisions(self, item: DaemonSet) -> Revisions:
         """Return the DaemonSet's revisions as the snapshot shows them.
 
@@ -474,13 +473,13 @@ class DaemonSetController(RevisionController[DaemonSet]):
         """
         history = self.history()
         templates = {
-            _hash_of(revision, item): revision.data.spec.template
+            self.name_of(revision): revision.data.spec.template
             for revision in history
             if revision.data.spec.template is not None
         }
         if history:
             newest = max(history, key=lambda revision: (revision.revision, revision.name))
-            update = _hash_of(newest, item)
+            update = self.name_of(newest)
         elif labels := [p.revision for p in self.world.store.pods_of(self.owner) if p.revision]:
             update = max(sorted(set(labels)), key=labels.count)
         else:

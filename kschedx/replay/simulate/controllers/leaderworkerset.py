@@ -33,9 +33,12 @@ from kschedx.model.api.workloads.leaderworkerset import (
     WORKER_INDEX_LABEL,
     LeaderWorkerSet,
 )
+from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.api.workloads.strategy import RolloutLimits
 from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.revisions import revisions_of
+from kschedx.model.cluster.rollbacks import restored_revision, revision_named
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.engine.causes.simulation import Unknown
 from kschedx.replay.simulate.controllers.controller import (
@@ -113,6 +116,11 @@ def next_partition(groups: Sequence[GroupState], at_once: int) -> int:
     return partition
 
 
+def _label_of(revision: Revision) -> str:
+    """Return the value by which the pods of a ControllerRevision name it in their label."""
+    return revision.metadata.labels.get(TEMPLATE_REVISION_LABEL, revision.name)
+
+
 def _pod_templates(item: LeaderWorkerSet) -> tuple[PodTemplate, PodTemplate]:
     """Return the template of the leaders, and that of the workers."""
     return item.template_at(_LEADER), item.template_at(1)
@@ -176,6 +184,10 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
         """The revision that a recreated leader below the partition gets."""
         self._versions = {self._update_revision: original}
         """The LeaderWorkerSet as it was at each known revision."""
+        for stored in revisions_of(original, snapshot):
+            earlier = original.with_templates_in(stored)
+            if earlier.template.spec.containers:
+                self._versions.setdefault(_label_of(stored), earlier)
         self._group_count = original.replicas if leader_set is None else leader_set.replicas
         """The number of groups that should run now, including the surge."""
         old_leaders = sum(revision != self._update_revision for revision in leader_revisions)
@@ -258,6 +270,8 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
         """Make the present templates the revision of updated pods; return whether it changes."""
         templates = _pod_templates(item)
         previous = self._update_revision
+        if restored := revision_named(restored_revision(item), item, self.world.snapshot):
+            self._versions[_label_of(restored)] = item
         for revision, version in self._versions.items():
             if _pod_templates(version) == templates:  # no change, or a rollback
                 self._update_revision = revision

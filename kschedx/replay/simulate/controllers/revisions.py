@@ -13,9 +13,10 @@ from typing import Self, TypeVar
 
 from kschedx.base.record import Record, field, replace
 from kschedx.model.api.pod import PodTemplate
-from kschedx.model.api.workloads.revision import ControllerRevision
+from kschedx.model.api.workloads.revision import ControllerRevision, Revision
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.ownership import Owner, owner_of
+from kschedx.model.cluster.rollbacks import restored_revision, revision_named
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.controllers.controller import Controller
 from kschedx.replay.simulate.controllers.templates import template_hash
@@ -65,6 +66,10 @@ class RevisionController(Controller[R]):
         stored = self.world.snapshot.in_namespace(ControllerRevision, self.owner.namespace).values()
         return [revision for revision in stored if owner_of(revision.metadata) == self.owner]
 
+    def name_of(self, revision: Revision) -> str:
+        """Return the name of a stored revision in `Revisions`, which its pods have as a label."""
+        return revision.name
+
     def initial_revisions(self, item: R) -> Revisions:
         """Return the workload's revisions in the snapshot, before any simulated change."""
         templates = {
@@ -91,6 +96,9 @@ class RevisionController(Controller[R]):
             # `item` may be changed already. The snapshot still has the workload as it was read.
             original = self.world.snapshot.get(type(item), key_of(item)) or item
             revisions = self.initial_revisions(original)
+        if restored := revision_named(restored_revision(item), item, self.world.snapshot):
+            templates = {**revisions.templates, self.name_of(restored): item.template}
+            revisions = replace(revisions, templates=templates)
         self.revisions = revisions.with_template(name, item.template)
         return self.revisions
 

@@ -249,6 +249,8 @@ class PodTooLarge(LacksRoom):
             key=lambda replica_set: replica_set.metadata.creation_timestamp or "",
         )
         for replica_set in reversed(oldest_first):
+            if replica_set.template.spec == workload.template.spec:
+                continue  # this is the newest revision, although `pod` may be of an older one
             if meant := self._request_that_fits(replica_set.template.spec, pod):
                 return replace(meant, who_requests_it="an older revision requests")
         return None

@@ -10,7 +10,7 @@ Differences: pods keep the labels of canaryMetadata or previewMetadata after a p
 """
 
 from kschedx.base.record import replace
-from kschedx.model.api.meta import LabelSelector, LabelSelectorRequirement, ObjectMeta
+from kschedx.model.api.meta import LabelSelector, LabelSelectorRequirement
 from kschedx.model.api.pod import (
     Affinity,
     Container,
@@ -34,7 +34,7 @@ def replica_set_template(item: ArgoRollout, revision: str, stable: str) -> PodTe
     """
     template = template_defaults(item.template)
     is_stable = stable in ("", revision)
-    new_metadata, stable_metadata = _role_metadata(item)
+    new_metadata, stable_metadata = item.role_metadata
     extra = stable_metadata if is_stable else new_metadata
     metadata = replace(
         template.metadata,
@@ -65,44 +65,13 @@ def comparable_template(template: PodTemplate, item: ArgoRollout) -> PodTemplate
     The controller adds labels and an anti-affinity term. The API server adds defaults and rewrites
     amounts, but only in the ReplicaSet.
     """
-    template = template_defaults(template)
-    added_keys = {ROLLOUT_HASH_LABEL}
-    for role_metadata in _role_metadata(item):
-        added_keys.update(role_metadata.labels, role_metadata.annotations)
-    metadata = ObjectMeta(
-        labels={k: v for k, v in template.metadata.labels.items() if k not in added_keys},
-        annotations={k: v for k, v in template.metadata.annotations.items() if k not in added_keys},
-    )
-    spec = template.spec
-    affinity = spec.affinity or Affinity()
-    terms = affinity.pod_anti_affinity or PodAffinity()
-    terms = PodAffinity(
-        tuple(term for term in terms.required if not _is_added_by_argo(term)),
-        tuple(term for term in terms.preferred if not _is_added_by_argo(term.pod_affinity_term)),
-    )
+    template = item.without_controller_additions(template_defaults(template))
     spec = replace(
-        spec,
-        affinity=replace(affinity, pod_anti_affinity=terms),
-        containers=tuple(map(_with_canonical_amounts, spec.containers)),
-        init_containers=tuple(map(_with_canonical_amounts, spec.init_containers)),
+        template.spec,
+        containers=tuple(map(_with_canonical_amounts, template.spec.containers)),
+        init_containers=tuple(map(_with_canonical_amounts, template.spec.init_containers)),
     )
-    return PodTemplate(metadata=metadata, spec=spec)
-
-
-def _role_metadata(item: ArgoRollout) -> tuple[ObjectMeta, ObjectMeta]:
-    """Return the extra labels and annotations of new pods, and those of stable pods."""
-    new = item.canary.canary_metadata
-    stable = item.canary.stable_metadata
-    if (blue_green := item.spec.strategy.blue_green) is not None:
-        new = blue_green.preview_metadata
-        stable = blue_green.active_metadata
-    return new or ObjectMeta(), stable or ObjectMeta()
-
-
-def _is_added_by_argo(term: PodAffinityTerm) -> bool:
-    """Whether this is the anti-affinity term that Argo Rollouts adds against stable pods."""
-    rules = term.label_selector.match_expressions if term.label_selector is not None else ()
-    return any(rule.key == ROLLOUT_HASH_LABEL and rule.operator == "In" for rule in rules)
+    return replace(template, spec=spec)
 
 
 def _with_canonical_amounts(container: Container) -> Container:

@@ -1,0 +1,135 @@
+"""Says what becomes of the workloads that were broken before a script, if it touches or helps them.
+
+In an incident, people ask `kschedx try` about their own idea, such as deleting a Pending pod. "OK"
+only says that the idea does no harm. This module adds whether it helps. A workload counts as broken
+if it does not get all its pods in a simulation in which nobody does anything.
+"""
+
+from collections.abc import Iterator
+
+from kschedx.base.words import format_count, inflect, join_all
+from kschedx.changes.deploy.simulated import SimulatedScript
+from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.scenarios.pending_pod import evidence_with_autoscaler, pending_summary
+from kschedx.changes.scenarios.rollout.change import is_under_way
+from kschedx.changes.scenarios.rollout.deadlock import DeadlockCause
+from kschedx.changes.scenarios.rollout.description import describe
+from kschedx.changes.scenarios.summary import Summary
+from kschedx.changes.verdicts.broken_workload import BrokenWorkload
+from kschedx.changes.verdicts.risk import Verdict
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.references import ObjectName
+from kschedx.replay.simulate.change import Apply, Change, Settle
+from kschedx.replay.simulate.effect_reader import active_pods_of
+from kschedx.replay.simulate.initial_state import InitialState
+from kschedx.replay.simulate.rollout import Rollout, SimulatedRollout
+from kschedx.replay.simulate.run import Result, run
+from kschedx.replay.simulate.world import World
+
+
+def broken_workloads(result: ChangeResult, script: SimulatedScript) -> tuple[BrokenWorkload, ...]:
+    """Return the broken workloads that the script touches or helps, those that stay stuck first.
+
+    A workload is left out if a risk says that it gets stuck, or if its fate is not known.
+    """
+    world = script.world
+    written = (Owner.of(write.old) for write in script.writes if write.old)
+    touched = {*(effect.owner for effect in result.effects), *world.watched, *written}
+    troubled = [
+        workload
+        for owner in sorted(touched & world.store.workloads.keys() - {*script.unfinished})
+        if (workload := _if_troubled(owner, world.initial))
+    ]
+    assessment = result.assessment
+    is_unknown = world.not_checked or any(doubt.is_about_outcome for doubt in assessment.doubts)
+    if not troubled or is_unknown or not world.settled:
+        return ()
+    left_alone = _left_alone(troubled, script)
+    broken = []
+    for owner in map(Owner.of, troubled):
+        if _why_stuck(owner, left_alone, script) is None:
+            continue
+        if reason := _why_stuck(owner, script.result, script):
+            broken.append(BrokenWorkload(ObjectName(*owner), recovers=False, reason=reason))
+        elif _is_sure_to_recover(owner, result) and (how := _describe_recovery(owner, world)):
+            broken.append(BrokenWorkload(ObjectName(*owner), recovers=True, reason=how))
+    return tuple(sorted(broken, key=lambda workload: workload.recovers))
+
+
+def _if_troubled(owner: Owner, initial: InitialState) -> Workload | None:
+    """Return the workload if it lacks Ready pods or is in a rollout at the start; else None."""
+    workload = initial.store.workloads.get(owner)
+    if workload is None or initial.store.parent_of(owner):
+        return None
+    pods = active_pods_of(owner, initial.store)
+    lacks_pods = len(pods) < workload.desired_pods or not all(live.ready for live in pods)
+    is_rolling_out = isinstance(workload, Rollable) and is_under_way(workload, initial.snapshot)
+    return workload if lacks_pods or is_rolling_out else None
+
+
+def _left_alone(workloads: list[Workload], script: SimulatedScript) -> Result:
+    """Simulate the cluster without the script, while the controllers of `workloads` keep trying."""
+    scenario = script.scenario
+    watched = frozenset(map(Owner.of, workloads))
+    change = Change(
+        (Apply(tuple(workloads)), Settle()), watched=watched, conditions=scenario.conditions
+    )
+    return run(scenario.control_plane, scenario.snapshot, change)
+
+
+def _why_stuck(owner: Owner, ended: Result, script: SimulatedScript) -> str | None:
+    """Return a clause on why a workload lacks pods after a simulation; None if it lacks none."""
+    world = ended.world
+    workload = world.store.workloads[owner]
+    if isinstance(workload, Rollable):
+        plan = Rollout(script.scenario.control_plane, script.scenario.snapshot, (workload,))
+        rollout = SimulatedRollout(plan, ended)
+        if rollout.succeeds:
+            return None
+        summary = DeadlockCause(rollout, describe(rollout), new_pod=None).summary()
+        pod = rollout.stuck_pod
+    else:
+        pod = next((live for live in active_pods_of(owner, world.store) if not live.node), None)
+        refusal = world.blocked.reasons.get(owner)
+        if pod is not None:
+            summary = pending_summary(evidence_with_autoscaler(world, pod), f"pod {pod.pod.name}")
+        elif refusal is not None:
+            summary = Summary(refusal.message, symptom="its new pod is refused")
+        else:
+            return None
+    is_new_and_pending = pod is not None and not (pod.node or world.initial.has_pod(pod))
+    return f"its new pod stays Pending: {summary.cause}" if is_new_and_pending else summary.reason
+
+
+def _is_sure_to_recover(owner: Owner, result: ChangeResult) -> bool:
+    """Return whether a workload that gets its pods in the simulation does so in reality too."""
+    world = result.world
+    # Whether a pod that has failed does better after a restart depends on the application.
+    stored = world.initial.store.workloads[owner]
+    has_same_template = stored.templates == world.store.workloads[owner].templates
+    may_fail_again = has_same_template and world.initial.unready.failing_pods_of(owner)
+    return not may_fail_again and result.assessment.verdict is not Verdict.NOT_CHECKED
+
+
+def _describe_recovery(owner: Owner, world: World) -> str:
+    """Return what happens to the pods of a workload that recovers; empty if it has none left."""
+    has_pods = bool(active_pods_of(owner, world.store))
+    return join_all(list(_changes_of_pods(owner, world))) if has_pods else ""
+
+
+def _changes_of_pods(owner: Owner, world: World) -> Iterator[str]:
+    """Yield a clause each on the pods that stay, get a node, are removed, and are new."""
+    before = active_pods_of(owner, world.initial.store)
+    after = active_pods_of(owner, world.store)
+    remaining = {live.key for live in after if world.initial.has_pod(live)}
+    if kept := sum(live.ready and live.key in remaining for live in before):
+        yield inflect(kept, "1 pod keeps running", f"{kept} pods keep running")
+    pending = [live.key for live in before if not live.node]
+    if placed := len(remaining.intersection(pending)):
+        yield inflect(placed, "the Pending pod gets a node", f"{placed} Pending pods get a node")
+    if removed := len(pending) - placed:
+        yield inflect(removed, "the Pending pod is removed", f"{removed} Pending pods are removed")
+    if new := len(after) - len(remaining):
+        yield f"{format_count(new, 'new pod')} {inflect(new, 'starts', 'start')}"

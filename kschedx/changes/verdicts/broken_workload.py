@@ -1,0 +1,26 @@
+"""What becomes of a workload that is broken before a change, as a part of the answer of `try`."""
+
+from kschedx.base.published import published
+from kschedx.base.record import Record
+from kschedx.base.words import as_sentence_keeping_names
+from kschedx.model.cluster.references import ObjectName
+
+
+class BrokenWorkload(Record):
+    """A workload that is stuck or lacks pods before the commands, and its state after them."""
+
+    workload: ObjectName
+    recovers: bool
+    reason: str
+    """How the workload recovers, or why it stays stuck."""
+
+    @published
+    def message(self) -> str:
+        """The workload's state after the commands, in one or two sentences."""
+        return self.describe(str(self.workload))
+
+    def describe(self, subject: str) -> str:
+        """Return `message` with another subject, such as "It"."""
+        if self.recovers:
+            return f"{subject} recovers: {self.reason}."
+        return f"{subject} stays stuck. {as_sentence_keeping_names(self.reason)}"
