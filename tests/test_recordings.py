@@ -86,6 +86,8 @@ RECORDINGS = {
         "after assume before commands gates id manifest patch taken_at version workload",
         notes="log",
     ),
+    "moments/*": Keys("completes files moments questions"),
+    "repairs/*": Keys("cluster earlier recovers script touches verdicts"),
     "pasted/records.json.gz": Keys("cluster id texts", notes="args"),
     "upgrades/all-kinds-*": Keys("accepted base mode new snapshot version"),
     "upgrades/claims-and-services-*": Keys("accepted base mode new stored"),

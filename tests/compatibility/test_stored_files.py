@@ -45,6 +45,7 @@ SNAPSHOTS = {
     "1f361cf8/use.json": ("1f361cf8/use.json", 1),
     "12b08a36/conditions.json": ("12b08a36/conditions.json", 1),
     "e9ed7ccc/scaler.json": ("e9ed7ccc/scaler.json", 1),
+    "c8b82829/revisions.json": ("c8b82829/revisions.json", 1),
 }
 
 
@@ -217,3 +218,11 @@ def test_options_of_an_old_snapshot_are_read() -> None:
     (claim,) = cluster.all(PersistentVolumeClaim).values()
 
     assert ObjectOptions(cluster, claim).has(ARGO_CD_FORCE)
+
+
+def test_digests_of_an_old_snapshot_still_show_a_rollback(capsys) -> None:
+    folder = FOLDER / "c8b82829"
+    command = f"kubectl apply -f {folder / 'reverted.yaml'}"
+
+    assert run(["try", "-f", str(folder / "revisions.json"), "-o", "json", command]) == 0
+    assert json.loads(capsys.readouterr().out)["assessment"]["verdict"] == "ok"
