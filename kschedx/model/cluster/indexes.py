@@ -47,10 +47,7 @@ class NodeIndex:
     @cached_property
     def by_load(self) -> Collection[Sequence[NodeView]]:
         """Groups of nodes with the same allocatable resources, pod count and total requests."""
-        return self._group(
-            (*node.allocatable.items(), len(node.pods), *node.requested.items())
-            for node in self._nodes
-        ).values()
+        return self._group(node.occupancy for node in self._nodes).values()
 
     @cached_property
     def by_size(self) -> Collection[Sequence[NodeView]]:

@@ -99,6 +99,11 @@ class NodeView:
         return repr((self.allocatable, self.requested, self.nonzero_requested))
 
     @cached_property
+    def occupancy(self) -> str:
+        """A key that is equal for nodes with the same resources, pod count and total requests."""
+        return repr((self.allocatable, len(self.pods), self.requested))
+
+    @cached_property
     def lowest_priority(self) -> float:
         """The lowest priority among the node's pods; infinity if it has no pods."""
         return min((pod.priority for pod in self.pods), default=math.inf)

@@ -24,6 +24,7 @@ from kschedx.replay.autoscalers.karpenter.compatibility import are_compatible, m
 from kschedx.replay.autoscalers.karpenter.daemons import DaemonPods
 from kschedx.replay.autoscalers.karpenter.host_ports import HostPortUsage
 from kschedx.replay.autoscalers.karpenter.machines import InstanceTypeFilter
+from kschedx.replay.autoscalers.karpenter.refusals import NoDomain
 from kschedx.replay.autoscalers.karpenter.request import PodToProvision
 from kschedx.replay.autoscalers.karpenter.requirements import (
     KarpenterRequirement,
@@ -40,6 +41,12 @@ from kschedx.replay.autoscalers.karpenter.volumes import (
     claims_by_driver,
     merge_claims,
 )
+
+ClosedDomains = dict[str, set[KarpenterRequirement | None]]
+"""The domains, such as zones, in which a pod's topology rules allow no node, by topology key.
+
+A domain is given as a node's requirement on that label, which is None if the node has none.
+"""
 
 
 class ExistingNodeContext(Record):
@@ -113,9 +120,15 @@ class ExistingNode:
         csi_node_limits = attachment_limits(node.name, shared.snapshot) if node is not None else {}
         return {**next(limits_of_type, {}), **csi_node_limits}
 
-    def try_add(self, request: PodToProvision) -> bool:
-        """Assign the pod to this node if it fits, and return whether it does."""
-        requirements = self._requirements_with(request)
+    def try_add(self, request: PodToProvision, closed: ClosedDomains) -> bool:
+        """Assign the pod to this node if it fits, and return whether it does.
+
+        `closed` holds what the pod's tries on earlier nodes have shown. This try may add to it.
+        """
+        for topology_key, domains in closed.items():
+            if self._requirements.get(topology_key) in domains:
+                return False
+        requirements = self._requirements_with(request, closed)
         if requirements is None:
             return False
         pod = request.pod
@@ -129,7 +142,9 @@ class ExistingNode:
         self._volumes = merge_claims(self._volumes, request.volumes)
         return True
 
-    def _requirements_with(self, request: PodToProvision) -> Requirements | None:
+    def _requirements_with(
+        self, request: PodToProvision, closed: ClosedDomains
+    ) -> Requirements | None:
         """Return the node's label requirements as they would be with the pod added.
 
         Return None if the pod does not fit.
@@ -154,6 +169,9 @@ class ExistingNode:
             )
             if isinstance(narrowed, dict) and meets_requirements(with_volumes, narrowed):
                 return intersect_requirements(with_volumes, narrowed.values())
+            if isinstance(narrowed, NoDomain) and len(request.volume_requirements) == 1:
+                domain = self._requirements.get(narrowed.label)
+                closed.setdefault(narrowed.label, set()).add(domain)
         return None
 
     def _too_many_volumes(self, request: PodToProvision) -> bool:

@@ -35,7 +35,11 @@ from kschedx.replay.autoscalers.karpenter import upstream_messages as messages
 from kschedx.replay.autoscalers.karpenter.census import TopologyCensus
 from kschedx.replay.autoscalers.karpenter.cluster_state import ClusterState, StateNodes
 from kschedx.replay.autoscalers.karpenter.daemons import daemon_pods_of
-from kschedx.replay.autoscalers.karpenter.existing import ExistingNodeContext, ExistingNodes
+from kschedx.replay.autoscalers.karpenter.existing import (
+    ClosedDomains,
+    ExistingNodeContext,
+    ExistingNodes,
+)
 from kschedx.replay.autoscalers.karpenter.machines import (
     InstanceTypeFilter,
     ParsedInstanceType,
@@ -399,10 +403,11 @@ class _Pass:
         charge_work(Units.POD_PROVISIONED + Units.NODE_OR_POD_PASSED * len(nodes))
         # A rejection can be remembered unless it may depend on where other pods are placed.
         cacheable = not self._topology.has_rules_for(request.pod)
+        closed: ClosedDomains = {}
         for existing in nodes:
             if cacheable and request.equivalence_key in existing.rejected_keys:
                 continue
-            if existing.try_add(request):
+            if existing.try_add(request, closed):
                 return None
             existing.rejected_keys.add(request.equivalence_key)
         self.planned.sort(key=lambda node: len(node.pods))

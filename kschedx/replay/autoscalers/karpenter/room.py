@@ -68,7 +68,7 @@ def _requests_of(pod: Pod) -> ResourceAmounts:
     return {**pod_requests(pod, _ACCOUNTING, use_status=True), PODS: 1000}
 
 
-requests_of: Final = cached_by_identity(_requests_of, 16384)
+requests_of: Final = cached_by_identity(_requests_of, 65536)
 """Returns a pod's resource requests, including one unit of the `pods` resource."""
 
 

@@ -13,6 +13,7 @@ scheduler checks no node, and so does not show which nodes would reject the pod 
 from __future__ import annotations
 
 import copy
+from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any
 
@@ -235,6 +236,24 @@ class Filters(PluginRules):
         leading = copy.copy(self)
         leading._use(self.leading_node_plugins(), adjusting=())
         return leading
+
+    def group_for_later_filters(self, cluster: ClusterView) -> Iterable[list[NodeView]]:
+        """Group the nodes that no filter after `leading_node_plugins` can tell apart."""
+        later = list(zip(self.plugins, self.states, strict=True))[
+            len(self.leading_node_plugins()) :
+        ]
+        # For each plugin, the number of each node's group. A node that it accepts may have none.
+        numbers: list[Iterable[int | None]] = []
+        nodes = cluster.nodes.values()
+        for plugin, state in later:
+            number_by_node: dict[NodeView, int] = {}
+            for number, alike in enumerate(plugin.alike_nodes(state, cluster)):
+                number_by_node.update(dict.fromkeys(alike, number))
+            numbers.append(map(number_by_node.get, nodes))
+        groups = defaultdict(list)
+        for node, *key in zip(nodes, *numbers, strict=True):
+            groups[tuple(key)].append(node)
+        return groups.values()
 
     def _nominated_pods(self, cluster: ClusterView) -> PodsByNode:
         # A pod with a scheduling gate counts as nominated only from 1.37 on.

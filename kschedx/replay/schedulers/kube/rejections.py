@@ -215,9 +215,17 @@ class FilterResultCache:
         complete._by_node = {}
         complete._node_counts = self._node_counts.copy()
         complete.outcomes = {}
-        for name in self.fitting_nodes:
-            trace = filters.trace(cluster.nodes[name], every=False)
-            complete._record((name,), _summarize_trace(trace))
+        # A nominated pod or a filter that was not evaluated sets a node apart from all others.
+        special = self.fitting_nodes.intersection([*filters.nominated, *self.not_checked])
+        groups = [[cluster.nodes[name]] for name in special]
+        ordinary = [cluster.nodes[name] for name in self.fitting_nodes - special]
+        groups += filters.group_for_later_filters(cluster.with_only_nodes(ordinary))
+        for nodes in groups:
+            rejection = _summarize_trace(filters.trace(nodes[0], every=False))
+            complete._record([node.name for node in nodes], rejection)
+            charge_work(
+                Units.NODE_FILTERED * (len(nodes) - 1)
+            )  # in place of the runs that it saves
         if not complete.fitting_nodes:
             if complete.outcomes:
                 complete.outcomes = self.outcomes | complete.outcomes
