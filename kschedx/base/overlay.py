@@ -133,8 +133,9 @@ def updated_mapping(
         return _copy_with(items, changed, removed)
     # Overlays are never stacked: the new one has the same base, and all changes so far.
     old = _as_overlay(items)
-    deleted = {key for key in removed if key in items}
-    added_count = sum([key in deleted or key not in old for key in changed])
+    deleted = set(filter(items.__contains__, removed))
+    replaced_count = sum(map(items.__contains__, changed)) - len(changed.keys() & deleted)
+    added_count = len(changed) - replaced_count
     size = len(old) - len(deleted) + added_count
     removed_from_base = old.removed
     if deleted:
@@ -185,6 +186,7 @@ class KeyOrder:
 
     def __init__(self) -> None:
         self._positions = cached_for_last(_positions)
+        self._positions_in_changes = cached_for_last(_positions)
 
     def sort(self, keys: Collection[str], items: Mapping[str, object]) -> list[str]:
         """Return these keys of `items` in the order that they have there."""
@@ -198,7 +200,9 @@ class KeyOrder:
         in_base_order = sorted(filterfalse(appended.__contains__, keys), key=positions.__getitem__)
         if not appended:
             return in_base_order
-        return [*in_base_order, *filter(appended.__contains__, overlay.changed)]
+        later_positions = self._positions_in_changes(overlay.changed)
+        added = filter(later_positions.__contains__, appended)
+        return [*in_base_order, *sorted(added, key=later_positions.__getitem__)]
 
 
 def _positions(items: Mapping[str, object]) -> dict[str, int]:

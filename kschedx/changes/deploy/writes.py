@@ -407,7 +407,7 @@ class SimulationWriter(Record):
             owner = Owner.of(workload)
             if owner in world.store.workloads and _affects_admission_of(item, workload):
                 world.watched.add(world.store.top_owner(owner))
-                world.dirty[owner] = None  # `dirty` is the ordered set of the workloads to sync
+                world.dirty[owner] = None  # `dirty` is the set of the workloads to sync
 
         # Any other object, such as a StorageClass, may let the scheduler place a Pending pod.
         if not isinstance(item, _ADMISSION_KINDS):

@@ -139,7 +139,7 @@ class BrokenActors(Actors):
         pods = self._pods_by_owner.get(owner, ())
         if is_controller_behind(workload, pods, snapshot) and is_overdue(workload, self._cluster):
             return "its controller has not seen its latest change"
-        waiting = (pod for pod in active_pods(pods) if not pod.spec.node_name)
+        waiting = active_pods(pod for pod in pods if not pod.spec.node_name)
         newest = max(waiting, key=lambda pod: pod.metadata.creation_timestamp or "", default=None)
         if newest is not None and (addition := next(self._describe_additions(newest), "")):
             return f"its Pending pod {newest.name} has {addition}, unlike its template"

@@ -440,7 +440,7 @@ class ClusterView:
 
         It replaces any pending pod with the same namespace and name.
         """
-        new = self._replace_nodes({}, {**self.waiting, pod.key: pod})
+        new = self._replace_nodes({}, self.waiting | {pod.key: pod})
         affects_nominations = pod.pod.status.nominated_node_name or pod.key in self.waiting
         return new if affects_nominations else self._copy_cache_to(new, ("nominated",))
 
@@ -452,7 +452,7 @@ class ClusterView:
         return self._without_waiting(name, {})
 
     def _without_waiting(self, name: str, nodes: Mapping[str, NodeView]) -> ClusterView:
-        others = dict(self.waiting)
+        others = self.waiting.copy()
         pod = others.pop(name, None)
         new = self._replace_nodes(nodes, others)
         was_nominated = pod is not None and pod.is_nominated

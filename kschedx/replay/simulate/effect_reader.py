@@ -12,7 +12,7 @@ import math
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from itertools import pairwise
-from typing import Final
+from typing import Final, Self
 
 from kschedx.base.record import Record, cached_property
 from kschedx.model.api.policy import PodDisruptionBudget
@@ -38,6 +38,31 @@ PodIdentity = tuple[str, str]
 """The key and the uid of a pod."""
 _MIN_AMPLE_NODES: Final = 10
 """The fewest other nodes that must fit a replacement pod for it to be placed without scoring."""
+
+
+class WorkloadPods(Record, dict=True):
+    """The active pods of one workload at one moment."""
+
+    active: Sequence[LivePod]
+
+    @classmethod
+    def at_start(cls, owner: Owner, state: InitialState) -> Self:
+        """Return the workload's pods at second 0, as one object for all simulations.
+
+        A DaemonSet has a pod on every node, and the loss of any one node touches it.
+        """
+        if owner not in state.workload_pods:
+            state.workload_pods[owner] = cls(active_pods_of(owner, state.store))
+        pods: Self = state.workload_pods[owner]
+        return pods
+
+    @cached_property
+    def ready(self) -> frozenset[PodIdentity]:
+        return frozenset((live.key, live.uid) for live in self.active if live.ready)
+
+    @cached_property
+    def count_with_node(self) -> int:
+        return sum(bool(live.node) for live in self.active)
 
 
 class EffectReader(Record, dict=True):
@@ -116,22 +141,23 @@ class EffectReader(Record, dict=True):
     def _compute_effect(self, owner: Owner) -> Effect:
         world = self.world
         events = self._events_by_owner.get(owner, ())
-        pods_before = active_pods_of(owner, self.before.store)
-        pods_after = active_pods_of(owner, world.store)
-        ready_before = len(self.ready_identities(pods_before))
+        before = WorkloadPods.at_start(owner, self.before)
+        pods_before = before.active
+        preempted_anyway = self.unrelated_preemptions.pods
+        ready_before = len(before.ready) - len(before.ready & preempted_anyway)
         wanted = self._wanted_pods(owner, pods_before)
-        ready_at_start = self.ready_identities(active_pods_of(owner, world.initial.store))
+        ready_at_start = WorkloadPods.at_start(owner, world.initial).ready - preempted_anyway
         timeline, ready_after = ready_counts(ready_at_start, events)
         lowest = min(ready_before, *(count for _, count in timeline))
         stops = [event for event in events if event.disruption and event.pod.node]
-        unplaced = max(0, _count_with_node(pods_before) - _count_with_node(pods_after))
+        unplaced = max(0, before.count_with_node - self._count_with_node_after(owner))
         if self._preemptions_without_controller(owner):
             # No simulated controller has replaced these pods, but the real one would.
             returning = unplaced - min(unplaced, self._replacements_without_node[owner])
             ready_after = min(ready_before, ready_after + returning)
             unplaced -= returning
 
-        doubt = self._why_replacement_unknown(owner, stops, pods_after) if stops else ""
+        doubt = self._why_replacement_unknown(owner, stops) if stops else ""
         # If it is unknown whether the pods come back, at best all of them do.
         most_ready_after = max(ready_after, min(ready_before, wanted)) if doubt else ready_after
         is_subject = owner in self.subjects
@@ -156,6 +182,26 @@ class EffectReader(Record, dict=True):
         )
         obstacle = world.starts.doubts.get(owner)
         return effect.without_recovery(obstacle.clause) if obstacle and effect.dips else effect
+
+    def _count_with_node_after(self, owner: Owner) -> int:
+        """Return how many of the workload's active pods have a node in the end."""
+        store = self.world.store
+        initial = self.world.initial
+        pod_owners = store.pod_owners(owner)
+        if owner.kind == BARE_POD or pod_owners != initial.store.pod_owners(owner):
+            return WorkloadPods(active_pods_of(owner, store)).count_with_node
+        gained = sum(self._gained_with_node[pod_owner] for pod_owner in pod_owners)
+        return WorkloadPods.at_start(owner, initial).count_with_node + gained
+
+    @cached_property
+    def _gained_with_node(self) -> Counter[Owner | None]:
+        """For each direct controller of pods, how many more active ones have a node in the end."""
+        initial_pods = self.world.initial.store.pods
+        final_pods = self.world.store.pods
+        keys = final_pods.changed_keys() | initial_pods.changed_keys()
+        gained = Counter(_owners_of_pods_with_node(final_pods.with_keys(keys)))
+        gained.subtract(_owners_of_pods_with_node(initial_pods.with_keys(keys)))
+        return gained
 
     def _wanted_pods(self, owner: Owner, pods_before: Sequence[LivePod]) -> int:
         """Return the number of pods that the workload should have in the end."""
@@ -204,9 +250,7 @@ class EffectReader(Record, dict=True):
             without_node[workload_of_event(event)] += 0 if node else 1
         return without_node
 
-    def _why_replacement_unknown(
-        self, owner: Owner, stops: Sequence[SimulationEvent], pods_after: Sequence[LivePod]
-    ) -> str:
+    def _why_replacement_unknown(self, owner: Owner, stops: Sequence[SimulationEvent]) -> str:
         """Return why it is not known whether the stopped pods are replaced; "" if it is known."""
         world = self.world
         if owner.kind == BARE_POD:
@@ -214,6 +258,10 @@ class EffectReader(Record, dict=True):
             operator = operator_of(stops[0].pod.pod)
             return Unknown.MAY_RECREATE.of(operator, stops[0].pod.key) if operator else ""
         if world.simulates(owner) or owner in world.deleted_workloads:
+            keys_by_owner = map(world.store.pods.keys_of, world.store.pod_owners(owner))
+            if all(map(world.not_checked.keys().isdisjoint, keys_by_owner)):
+                return ""  # a shortcut, since a DaemonSet has many pods to look at
+            pods_after = active_pods_of(owner, world.store)
             return next(filter(None, (world.not_checked.get(live.key) for live in pods_after)), "")
         without_node = self._replacements_without_node.get(owner)
         # None means that no replacements were placed, as the pods were not all preempted.
@@ -358,8 +406,9 @@ def why_no_controller(owner: Owner) -> str:
     return (Unknown.OWNER_NOT_FOUND if is_known else Unknown.OWNER_NOT_SIMULATED).of(owner)
 
 
-def _count_with_node(pods: Iterable[LivePod]) -> int:
-    return sum(bool(live.node) for live in pods)
+def _owners_of_pods_with_node(pods: Iterable[LivePod]) -> list[Owner | None]:
+    """Return the direct controller of each pod that is active and has a node."""
+    return [live.owner for live in pods if live.active and live.node]
 
 
 def _spare_pods(budget: PodDisruptionBudget) -> int:

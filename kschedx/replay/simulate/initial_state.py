@@ -101,6 +101,11 @@ class InitialState(Record, dict=True):
         return {}
 
     @cached_property
+    def workload_pods(self) -> dict[Owner, Any]:
+        """The cache of `WorkloadPods.at_start`."""
+        return {}
+
+    @cached_property
     def start_delays(self) -> dict[Hashable, int]:
         """The cache of `Starts.probe_delay_of`."""
         return {}

@@ -26,6 +26,8 @@ class PodTable:
         self._base = base
         self._changed: dict[str, LivePod] = {}
         """The pods that were created or updated, and still exist."""
+        self._changed_objects: dict[str, Pod] = {}
+        """The Pod object of each entry of `_changed`."""
         self._created: dict[str, str] = {}
         """The namespace of each new pod, by key."""
         self._created_by_namespace: dict[str, tuple[str, ...]] = {}
@@ -46,6 +48,7 @@ class PodTable:
     def copy(self) -> PodTable:
         other = PodTable(self._base)
         other._changed = self._changed.copy()
+        other._changed_objects = self._changed_objects.copy()
         other._created = self._created.copy()
         other._created_by_namespace = self._created_by_namespace.copy()
         other._changed_by_node = self._changed_by_node.copy()
@@ -93,6 +96,7 @@ class PodTable:
             if key not in keys_on_node:
                 self._changed_by_node[live.node] = (*keys_on_node, key)
         self._changed[key] = self._cache[key] = live
+        self._changed_objects[key] = live.view.pod
 
     def remove(self, key: str) -> None:
         if (owner := self[key].owner) is not None:
@@ -100,6 +104,7 @@ class PodTable:
             remaining.remove(key)
         if key in self._base.objects:
             self._removed.add(key)
+        self._changed_objects.pop(key, None)
         if (live := self._changed.pop(key, None)) and live.node:
             self._changed_by_node[live.node] = _without(key, self._changed_by_node[live.node])
         if (namespace := self._created.pop(key, None)) is not None:
@@ -111,6 +116,16 @@ class PodTable:
     def with_keys(self, keys: Iterable[str]) -> list[LivePod]:
         """Return the pods with these keys, skipping keys for which there is no pod."""
         return list(filter(None, map(self.get, keys)))
+
+    def _existing(self, keys: Iterable[str]) -> list[LivePod]:
+        """Return the pods with these keys, which must exist. This is faster than `with_keys`."""
+        changed = self._changed
+        unchanged = self._base.live
+        return [changed[key] if key in changed else unchanged[key] for key in keys]
+
+    def of_owner(self, owner: Owner) -> list[LivePod]:
+        """Return the pods that `owner` controls directly, sorted by key."""
+        return self._existing(sorted(self.keys_of(owner)))
 
     def values(self) -> list[LivePod]:
         """Return all pods, which is slow in a large cluster."""
@@ -125,8 +140,7 @@ class PodTable:
 
     def objects(self) -> Mapping[str, Pod]:
         """Return the Pod objects by key, as a snapshot holds them."""
-        changed = {key: live.view.pod for key, live in self._changed.items()}
-        return updated_mapping(self._base.objects, changed, sorted(self._removed))
+        return updated_mapping(self._base.objects, self._changed_objects, sorted(self._removed))
 
     def as_in_snapshot(self, owner: Owner) -> list[LivePod]:
         """Return the pods that an owner had before any change."""
@@ -148,7 +162,7 @@ class PodTable:
     def in_namespace(self, namespace: str) -> list[LivePod]:
         stored = in_namespace(Pod, self._base.objects, namespace)
         kept = filterfalse(self._removed.__contains__, stored)
-        return self.with_keys([*kept, *self._created_by_namespace.get(namespace, ())])
+        return self._existing([*kept, *self._created_by_namespace.get(namespace, ())])
 
     def on_nodes(self, names: Collection[str]) -> list[LivePod]:
         """Return the pods on the named nodes: first those of the snapshot, then the new ones."""

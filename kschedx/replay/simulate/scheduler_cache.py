@@ -22,6 +22,10 @@ class SchedulerCache:
         """The nodes whose changes `_cluster` does not have yet, by name."""
         self.scheduler_names = {pod.pod.spec.scheduler_name for pod in cluster.waiting.values()}
         """The `schedulerName` of every pod that has been Pending in this simulation."""
+        self.waiting_with_ephemeral_volumes = {
+            key for key, pod in cluster.waiting.items() if _has_ephemeral_volume(pod)
+        }
+        """The keys of the pods that wait for a node and have a generic ephemeral volume."""
 
     def set_view(self, cluster: ClusterView) -> None:
         """Replace the view. This drops the collected changes, so derive `cluster` from `view()`."""
@@ -60,7 +64,14 @@ class SchedulerCache:
 
     def put_waiting(self, pod: PodView) -> None:
         self.scheduler_names.add(pod.pod.spec.scheduler_name)
+        if _has_ephemeral_volume(pod):
+            self.waiting_with_ephemeral_volumes.add(pod.key)
         self._cluster = self._cluster.with_waiting(pod)
 
     def remove_waiting(self, key: str) -> None:
+        self.waiting_with_ephemeral_volumes.discard(key)
         self._cluster = self._cluster.without_waiting(key)
+
+
+def _has_ephemeral_volume(pod: PodView) -> bool:
+    return any(volume.ephemeral is not None for volume in pod.pod.spec.volumes)

@@ -115,8 +115,8 @@ def _choose_among_equals(world: World, entry: QueuedPod) -> QueuedPod:
     Normally `entry` comes first. Either may come first if both have the same priority and last
     failed at the same moment.
     """
-    next_entry = world.queue.peek()
-    if next_entry is None or not world.changes:
+    next_entry = world.queue.peek() if world.changes else None
+    if next_entry is None:
         return entry
     if (next_entry.pod.priority, next_entry.timestamp) != (entry.pod.priority, entry.timestamp):
         return entry

@@ -90,8 +90,7 @@ def reconcile(world: World) -> bool:
     """Sync controllers until none has work left, and return whether any was synced."""
     synced = 0
     while world.dirty and world.settled and not world.stopped_because:
-        owner = min(world.dirty)
-        del world.dirty[owner]
+        owner = world.dirty.pop_first()
         if world.choices.lags():
             world.event_queue.add(world.now + _LAG_SECONDS, RESYNC, owner)
             continue

@@ -20,6 +20,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.needs import Need, NeedKind
 from kschedx.model.cluster.node_kinds import is_control_plane
 from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.node_groups import CLUSTER_AUTOSCALER, has_too_many_unready
 from kschedx.model.ecosystem.taints import ETCD_ROLE
 from kschedx.replay.engine.causes.simulation import Stopped
@@ -29,7 +30,7 @@ from kschedx.replay.simulate.world import World
 
 def stop_without_majority(world: World) -> None:
     """Stop the controllers and the scheduler if too few API servers or etcd members are left."""
-    has_etcd_nodes = any(map(runs_etcd, world.initial.snapshot.all(Node).values()))
+    has_etcd_nodes = bool(world.initial.cluster.cached_for_nodes(_nodes_with_role, runs_etcd))
     is_etcd_member = runs_etcd if has_etcd_nodes else is_control_plane
     working_members, members = _count_nodes_with_role(world, is_etcd_member)
     working_servers, servers = _count_nodes_with_role(world, is_control_plane)
@@ -46,10 +47,16 @@ def runs_etcd(node: Node) -> bool:
     return ETCD_ROLE in node.labels
 
 
+def _nodes_with_role(cluster: ClusterView, has_role: Callable[[Node], bool]) -> frozenset[str]:
+    return frozenset(name for name, view in cluster.nodes.items() if has_role(view.node))
+
+
 def _count_nodes_with_role(world: World, has_role: Callable[[Node], bool]) -> tuple[int, int]:
     """Return how many nodes with a role work now, and how many were members at the start."""
-    at_start = {name for name, node in world.initial.snapshot.all(Node).items() if has_role(node)}
-    current = {name for name, node in world.snapshot.all(Node).items() if has_role(node)}
+    at_start = world.initial.cluster.cached_for_nodes(_nodes_with_role, has_role)
+    nodes = world.snapshot.all(Node)
+    candidates = at_start.union(world.initial.snapshot.changed_keys(Node, world.snapshot))
+    current = {name for name in candidates if name in nodes and has_role(nodes[name])}
     working_at_start = len(at_start - world.initial.dead_nodes)
     # The cluster answered when it was read, so etcd had a majority. If the working nodes were no
     # majority of all nodes with the role, the dead nodes cannot have been members any more.

@@ -145,7 +145,7 @@ class ObjectStore:
 
     def pods_of(self, owner: Owner) -> list[LivePod]:
         """Return the pods that `owner` controls directly, sorted by key."""
-        return self.pods.with_keys(sorted(self.pods.keys_of(owner)))
+        return self.pods.of_owner(owner)
 
     def active_pods_of(self, owner: Owner) -> list[LivePod]:
         """Return an owner's pods that are neither finished nor being deleted, in any order."""
@@ -156,12 +156,12 @@ class ObjectStore:
 
         For a Deployment, these are the pods of its ReplicaSets.
         """
-        return [live for pod_owner in self._pod_owners(owner) for live in self.pods_of(pod_owner)]
+        return [live for pod_owner in self.pod_owners(owner) for live in self.pods_of(pod_owner)]
 
     def count_pods_of_workload(self, owner: Owner) -> int:
-        return sum(len(self.pods.keys_of(pod_owner)) for pod_owner in self._pod_owners(owner))
+        return sum(len(self.pods.keys_of(pod_owner)) for pod_owner in self.pod_owners(owner))
 
-    def _pod_owners(self, owner: Owner) -> list[Owner]:
+    def pod_owners(self, owner: Owner) -> list[Owner]:
         """Return the direct controllers of a workload's pods, such as its ReplicaSets."""
         kind = WORKLOADS_BY_NAME.get(owner.kind)  # the workload itself may not be stored
         stored = self.workloads.get(owner)

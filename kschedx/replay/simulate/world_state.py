@@ -32,6 +32,7 @@ from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.orders import Choices
 from kschedx.replay.simulate.scheduler_cache import SchedulerCache
 from kschedx.replay.simulate.starts import StartChecks
+from kschedx.replay.simulate.sync_queue import SyncQueue
 from kschedx.replay.simulate.unready_pods import Recovery
 from kschedx.replay.simulate.webhook_endpoints import WebhookEndpoints
 
@@ -116,8 +117,8 @@ class WorldState:
         self.new_workloads: set[Owner] = set()
         """Workloads that are created during the simulation, and so have no pods in the snapshot."""
         self.deleted_workloads: set[Owner] = set()
-        self.dirty: dict[Owner, None] = {}
-        """The workloads whose controllers need to sync, as an ordered set."""
+        self.dirty = SyncQueue()
+        """The workloads whose controllers need to sync."""
         self.changed_pods: dict[str, LivePod] = {}
         """Pods that have changed since the last sync of the disruption controller."""
         self.blocked = BlockedControllers()

@@ -14,7 +14,7 @@ import sys
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.base.words import format_count, format_range, inflect, join_few_names, noun_and_names
 from kschedx.changes.detection.next_restart import importance_of
 from kschedx.changes.detection.result import ChangeResult
@@ -42,7 +42,7 @@ from kschedx.model.cluster.scalers import scaler_of
 from kschedx.model.snapshot.kinds import BY_TYPE, OPERATOR_KINDS
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.effect import BARE_POD, Effect
-from kschedx.replay.simulate.effect_reader import active_pods_of, budgets_left_broken
+from kschedx.replay.simulate.effect_reader import WorkloadPods, active_pods_of, budgets_left_broken
 from kschedx.replay.simulate.events import Disruption
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
@@ -208,10 +208,10 @@ class _WorkloadRisks(Record, dict=True):
             yield self._no_majority_risk()
         yield from self._removal_risks()
 
-    @cached_property
-    def _pods_before(self) -> list[LivePod]:
+    @property
+    def _pods_before(self) -> Sequence[LivePod]:
         """The workload's pods before the change."""
-        return active_pods_of(self.effect.owner, self.world.initial.store)
+        return WorkloadPods.at_start(self.effect.owner, self.world.initial).active
 
     @property
     def _workload_after(self) -> Workload | None:
@@ -379,6 +379,11 @@ class _WorkloadRisks(Record, dict=True):
         world = self.world
         effect = self.effect
         if effect.ends_with_fewer_pods:
+            return []
+        # Only a pod that the simulation has changed can have left its node.
+        changed = world.initial.store.pods.with_keys(world.store.pods.changed_keys())
+        pod_owners = world.initial.store.pod_owners(effect.owner)
+        if all(world.is_dead(live.node) for live in changed if live.owner in pod_owners):
             return []
         nodes_after = {
             live.node or target_node_of(live.pod)

@@ -30,7 +30,8 @@ class EphemeralVolumeController:
             return
         # The earlier quotas count too, since the deletion of the last quota also makes room.
         if self._last_snapshot.all(ResourceQuota) or world.snapshot.all(ResourceQuota):
-            for live in world.store.pods.with_keys(sorted(world.cache.waiting)):
+            keys = sorted(world.cache.waiting_with_ephemeral_volumes)
+            for live in world.store.pods.with_keys(keys):
                 claims = allowed_ephemeral_claims(live.pod, world.snapshot)
                 if claims and self._was_refused(live):
                     world.create_claims(claims)

@@ -1,0 +1,117 @@
+"""A step in the loss of nodes costs what it touches, however many other pods wait or run."""
+
+import json
+import sys
+from collections import Counter
+
+from benchmarks.clusters import platform
+from benchmarks.clusters.objects import ZONE, spread_over_zones
+from kschedx.changes.scenarios.failure import Failure
+from kschedx.model.api.release import parse_release
+from kschedx.model.cluster.ownership import Owner
+from kschedx.replay.schedulers.kube.cycle import KubeScheduler
+from kschedx.replay.simulate.failure import FailNodes
+from kschedx.replay.simulate.orders import Choices
+from kschedx.replay.simulate.sync_queue import SyncQueue
+from tests.builders import control_plane
+from tests.loading import snapshot_from_objects
+from tests.questions import ask_about
+from tests.replay.simulate.clusters import TIMING, deployment, node, pod
+
+FEW = 6
+MANY = 60
+
+
+def count_calls(function, *arguments):
+    """Return how often each function is entered, by its qualified name."""
+    calls, before = Counter(), sys.getprofile()
+
+    def profile(frame, event, _):
+        if event == "call":
+            calls[frame.f_code.co_qualname] += 1
+
+    sys.setprofile(profile)
+    try:
+        function(*arguments)
+    finally:
+        sys.setprofile(before)
+    return calls
+
+
+def calls_for_loss_of_zone(folder, objects):
+    def ask():
+        answer = ask_about(folder, objects, "simulate-failure", "-l", f"{ZONE}=z0", "--no-fixes")
+        assert answer.code in (0, 1), answer.err
+
+    return count_calls(ask)
+
+
+def nodes_in_zones(count):
+    return [node(f"n{number}", labels={ZONE: f"z{number % 3}"}) for number in range(count)]
+
+
+def spread_app_and_empty_nodes(count):
+    """Only n0 is in the zone that fails, and the spread rule allows its pods no other zone."""
+    nodes = [item for item in nodes_in_zones(count) if item["metadata"]["labels"][ZONE] != "z0"]
+    web = deployment("web", "1", "n0", "n1", "n2", **spread_over_zones("web"))
+    return [*nodes_in_zones(1), *nodes, *web]
+
+
+def test_pending_pods_without_ephemeral_volumes_are_not_checked_for_claims(tmp_path):
+    quota = list(platform.namespace("default"))
+    web = deployment("web", "1", "n0", "n1", "n2")
+    waiting = [pod(f"large-{number}", "5") for number in range(MANY)]
+
+    calls = calls_for_loss_of_zone(tmp_path, [*nodes_in_zones(3), *quota, *web, *waiting])
+
+    assert calls["allowed_ephemeral_claims"] == calls["World.create"] > 0
+
+
+def test_spread_rule_is_checked_once_for_all_nodes_of_a_zone(tmp_path):
+    few, many = (
+        calls_for_loss_of_zone(tmp_path, spread_app_and_empty_nodes(count)) for count in (FEW, MANY)
+    )
+
+    assert many["PodTopologySpread.filter"] == few["PodTopologySpread.filter"] > 0
+
+
+def test_karpenter_tries_one_node_of_a_zone_that_a_spread_rule_forbids(tmp_path):
+    pool = platform.node_pool("general", nodes=MANY)
+    few, many = (
+        calls_for_loss_of_zone(tmp_path, [pool, *spread_app_and_empty_nodes(count)])
+        for count in (FEW, MANY)
+    )
+
+    assert many["ExistingNode._requirements_with"] == few["ExistingNode._requirements_with"] > 0
+
+
+def calls_for_effects_of_second_loss(count):
+    names = [f"node-{number:04}" for number in range(count)]
+    release = parse_release("1.35")
+    objects = [*map(node, names), *platform.daemon_sets(count)]
+    snapshot = snapshot_from_objects([json.dumps(item).encode() for item in objects], release)
+    plane = control_plane(KubeScheduler(release))
+    first, second = (
+        Failure(plane, snapshot, FailNodes((name,)), TIMING).simulate(Choices())
+        for name in names[:2]
+    )
+    assert len(first.result.effects) == len(platform.DAEMONS)
+    return count_calls(lambda: second.result.effects)
+
+
+def test_effects_of_a_lost_node_do_not_look_at_the_other_pods_of_daemon_sets():
+    few, many = map(calls_for_effects_of_second_loss, (FEW, MANY))
+
+    assert many.total() == few.total() > 0
+
+
+def test_workloads_sync_in_sorted_order_and_once_even_if_they_were_removed_and_queued_again():
+    first, second, third = (Owner("Deployment", "default", name) for name in "abc")
+    queue = SyncQueue()
+    for owner in (third, second, first, third):
+        queue[owner] = None
+    del queue[first], queue[second]
+    queue[second] = None
+
+    assert [queue.pop_first() for _ in range(len(queue))] == [second, third]
+    assert not queue
