@@ -68,6 +68,8 @@ class Request(Record):
     """The names of all deleted untracked objects. An empty name stands for all of a kind."""
     refused_writes: list[Write] = field(default_factory=list)
     """The writes that the server has refused."""
+    supplied_pods: list[str] = field(default_factory=list)
+    """The keys of the pods that have waited for a ConfigMap, Secret or key which is written."""
     rewritten: dict[tuple[str, str, str], ConfigContents] = field(default_factory=dict)
     """What the command leaves of ConfigMaps and Secrets, by kind, namespace and name."""
     deleted_owners: list[DeletedOwner] = field(default_factory=list)

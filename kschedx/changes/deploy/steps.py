@@ -105,7 +105,8 @@ class CommandEnd(Record):
         may_remove_config = any(
             contents.may_lack_any for contents in self.request.rewritten.values()
         )
-        return bool(self.drain or self.subjects or may_remove_config or self.request.changes)
+        changes_config = may_remove_config or self.request.supplied_pods
+        return bool(self.drain or self.subjects or changes_config or self.request.changes)
 
 
 class ScriptEnd(Record):

@@ -148,6 +148,8 @@ class SimulationWriter(Record):
                 replace(snapshot, rewritten=rewritten, may_gain_objects=namespaces)
             )
             retry_starts(world)  # a pod that has lacked a ConfigMap or Secret may start now
+            supplied = world.initial.unready.supplied_in(world.snapshot)
+            self.request.supplied_pods.extend(live.key for live in supplied)
         for kind_name, namespace, name in self.request.rewritten:
             if kind_name == ServiceAccount.kind_name:
                 self._react_to(ServiceAccount(metadata=ObjectMeta(name=name, namespace=namespace)))

@@ -109,7 +109,10 @@ def _is_sure_to_recover(owner: Owner, result: ChangeResult) -> bool:
     # Whether a pod that has failed does better after a restart depends on the application.
     stored = world.initial.store.workloads[owner]
     has_same_template = stored.templates == world.store.workloads[owner].templates
-    may_fail_again = has_same_template and world.initial.unready.failing_pods_of(owner)
+    unready = world.initial.unready
+    supplied = unready.supplied_in(world.snapshot)
+    has_unknown_fault = any(live not in supplied for live in unready.failing_pods_of(owner))
+    may_fail_again = has_same_template and has_unknown_fault
     return not may_fail_again and result.assessment.verdict is not Verdict.NOT_CHECKED
 
 
@@ -120,12 +123,15 @@ def _describe_recovery(owner: Owner, world: World) -> str:
 
 
 def _changes_of_pods(owner: Owner, world: World) -> Iterator[str]:
-    """Yield a clause each on the pods that stay, get a node, are removed, and are new."""
+    """Yield a clause each on the pods that stay, start, get a node, are removed, and are new."""
     before = active_pods_of(owner, world.initial.store)
     after = active_pods_of(owner, world.store)
     remaining = {live.key for live in after if world.initial.has_pod(live)}
     if kept := sum(live.ready and live.key in remaining for live in before):
         yield inflect(kept, "1 pod keeps running", f"{kept} pods keep running")
+    waiting = [live.key for live in before if live.node and not live.ready]
+    if started := len(remaining.intersection(waiting)):
+        yield inflect(started, "the waiting pod starts", f"{started} waiting pods start")
     pending = [live.key for live in before if not live.node]
     if placed := len(remaining.intersection(pending)):
         yield inflect(placed, "the Pending pod gets a node", f"{placed} Pending pods get a node")

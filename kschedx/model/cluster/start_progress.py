@@ -7,7 +7,7 @@ collects what the pod's status, its events and its node say about these steps.
 
 import re
 from collections.abc import Sequence
-from typing import NamedTuple, Self
+from typing import Final, NamedTuple, Self
 
 from kschedx.base.record import Record, replace
 from kschedx.model.api.node import Node
@@ -34,6 +34,7 @@ from kschedx.model.ecosystem.kubelet import (
     SANDBOX_EVENTS,
     VOLUME_EVENTS,
 )
+from kschedx.model.snapshot.admission.requirements import RequiredObject
 from kschedx.model.snapshot.snapshot import Snapshot
 
 
@@ -45,6 +46,9 @@ class RepeatedClaim(NamedTuple):
 
     claim: str
     volumes: tuple[str, ...]
+
+
+_MISSING_OBJECTS: Final = (Meaning.MISSING_KEY, Meaning.MISSING_SECRET, Meaning.MISSING_CONFIG_MAP)
 
 
 class StartProgress(Record):
@@ -108,6 +112,19 @@ class StartProgress(Record):
     @property
     def symptom(self) -> ReportedMessage | None:
         return self.error or self.setup_failure
+
+    @property
+    def missing_object(self) -> RequiredObject | None:
+        """The ConfigMap, Secret or key that the kubelet waits for; None if it names none."""
+        for phrase in self.symptom.phrases if self.symptom else ():
+            is_of_pod = phrase.meaning in _MISSING_OBJECTS and "pull" not in phrase.template
+            if is_of_pod and phrase.names:
+                kind = "Secret" if "secret" in phrase.template.lower() else "ConfigMap"
+                # The phrase on a key names it first, and then "namespace/name".
+                key = phrase.names[0] if phrase.meaning is Meaning.MISSING_KEY else ""
+                name = phrase.names[-1]
+                return RequiredObject(kind, name.rpartition("/")[2] if key else name, key)
+        return None
 
     @property
     def node_down(self) -> bool:

@@ -131,7 +131,14 @@ class EffectReader(Record, dict=True):
                 return True
             if counts_own_changes and event.code in ("created", "deleted"):
                 return True
-        return any(map(self._places_pending_pod, events))
+        return any(map(self._places_pending_pod, events)) or any(map(self._repairs_pod, events))
+
+    def _repairs_pod(self, event: SimulationEvent) -> bool:
+        """Return whether a pod gets Ready that has waited for an object which the change writes."""
+        if event.code != "ready" or not self.world.snapshot.rewritten:
+            return False
+        supplied = self.world.initial.unready.supplied_in(self.world.snapshot)
+        return any(live.uid == event.pod.uid for live in supplied)
 
     def _places_pending_pod(self, event: SimulationEvent) -> bool:
         """Return whether the event gives a node to a pod that was Pending until the change."""

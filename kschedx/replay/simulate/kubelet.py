@@ -112,6 +112,11 @@ def retry_starts(world: World, need: NeedKind = NeedKind.OBJECT) -> None:
         uid: obstacle for uid, obstacle in world.cannot_start.items() if obstacle.need is need
     }
     world.starts.drop_settled_doubts(world.snapshot)
+    if need is NeedKind.OBJECT:
+        for live in world.initial.unready.supplied_in(world.snapshot):
+            # An unchanged object shows that the simulation has not started or deleted the pod.
+            if world.store.pods.get(live.key) is live and live.uid not in old_obstacles:
+                start(world, live)
     if not old_obstacles:
         return
     for live in list(world.store.pods.unsettled()):

@@ -17,6 +17,8 @@ from kschedx.model.cluster.readiness import why_not_ready
 from kschedx.model.cluster.start_progress import StartProgress
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.kubelet import IMAGE_ERRORS
+from kschedx.model.snapshot.admission.requirements import RequiredObject
+from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.store import ObjectStore
 
@@ -61,6 +63,8 @@ class UnreadyPods:
         self.just_started: set[str] = set()
         """The keys of the pods that have just started, and whose revision has no Ready pod yet."""
         self._pods_with_image_errors: set[str] = set()
+        self._missing_objects: dict[str, RequiredObject] = {}
+        """By the key of a pod, the ConfigMap, Secret or key for which its kubelet waits."""
         for live in pods:
             if live.active:
                 self._classify(live)
@@ -96,6 +100,8 @@ class UnreadyPods:
         is_surely_new = may_be_new and progress.is_time_exact and progress.seconds is not None
         if progress.error is not None and progress.error.reason in IMAGE_ERRORS:
             self._pods_with_image_errors.add(live.key)
+        if (missing := progress.missing_object) is not None:
+            self._missing_objects[live.key] = missing
 
         if status.phase in ("", "Pending"):
             # The wait for a volume on another node is no fault: the simulation attaches volumes.
@@ -130,6 +136,17 @@ class UnreadyPods:
         """Return the failing pods of a workload, unless their nodes are at fault."""
         return self._by_workload.get(workload, [])
 
+    def supplied_in(self, cluster: Snapshot) -> list[LivePod]:
+        """Return the failing pods that wait for an object or key which a change has written."""
+        supplied = []
+        for key, missing in self._missing_objects.items():
+            live = self.failing.get(key)
+            written = live and cluster.contents_of(missing.kind, live.pod.namespace, missing.name)
+            has_key = written and (not missing.key or written.keys.get(missing.key))
+            if live and written and written.exists and has_key:
+                supplied.append(live)
+        return supplied
+
     def has_lasting_fault(self, workload: Owner) -> bool:
         """Return whether a workload has a failing pod, with evidence of how long it has failed.
 
@@ -143,20 +160,27 @@ class UnreadyPods:
             for pod in pods
         )
 
-    def is_bound_to_fail(self, live: LivePod) -> bool:
-        """Return whether a new pod has a revision that has long had no Ready pod."""
-        return (live.owner, live.revision) in self._long_broken
+    def is_bound_to_fail(self, live: LivePod, cluster: Snapshot) -> bool:
+        """Return whether a new pod has a revision that has long had no Ready pod.
 
-    def inherits_fault(self, live: LivePod, store: ObjectStore) -> bool:
-        """Return whether the new pod `live` fails like the pods before it, with `Recovery.NONE`.
-
-        `store` has the pods at this moment of the simulation.
+        That does not count if `cluster`, the simulation's present state, has what those pods lack.
         """
         revision = live.owner, live.revision
+        return revision in self._long_broken and not any(
+            (old.owner, old.revision) == revision for old in self.supplied_in(cluster)
+        )
+
+    def inherits_fault(self, live: LivePod, store: ObjectStore, cluster: Snapshot) -> bool:
+        """Return whether the new pod `live` fails like the pods before it, with `Recovery.NONE`.
+
+        `store` has the pods at this moment of the simulation, and `cluster` the other objects.
+        """
+        revision = live.owner, live.revision
+        supplied = self.supplied_in(cluster)
         failing = [
             old
             for old in self.failing_pods_of(store.workload_of(live))
-            if self.fault_may_recur(old, live.pod.spec)
+            if self.fault_may_recur(old, live.pod.spec) and old not in supplied
         ]
         if not failing or live.owner is None:
             return False

@@ -348,7 +348,7 @@ class World(WorldState):
         stays_unready = self.never_ready(live) or (
             self.recovery is Recovery.NONE
             and self.store.workload_of(live) in self.watched
-            and self.initial.unready.inherits_fault(live, self.store)
+            and self.initial.unready.inherits_fault(live, self.store, self.snapshot)
         )
         ready_since = None if stays_unready else self.now
         status = replace(live.pod.status, phase="Running", start_time=self.timestamp())

@@ -142,7 +142,7 @@ def already_failing_workloads(world: World) -> set[Owner]:
 def is_bound_to_fail(world: World, live: LivePod) -> bool:
     """Return whether a new pod is of an unchanged revision that has long had no Ready pod."""
     is_changed = world.store.workload_of(live) in world.subjects
-    return not is_changed and world.initial.unready.is_bound_to_fail(live)
+    return not is_changed and world.initial.unready.is_bound_to_fail(live, world.snapshot)
 
 
 class Drain(Step):

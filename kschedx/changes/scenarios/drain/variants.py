@@ -293,7 +293,9 @@ def _waits_for_recovery(stuck: SimulatedMaintenance) -> bool:
 def _may_become_ready(live: LivePod, run: SimulatedMaintenance) -> bool:
     """Whether a running pod is not Ready, but too new for anybody to know that it will fail."""
     unready = run.world.initial.unready
-    if live.pod.status.phase != "Running" or live.ready or unready.is_bound_to_fail(live):
+    if live.pod.status.phase != "Running" or live.ready:
+        return False
+    if unready.is_bound_to_fail(live, run.world.snapshot):
         return False
     return run.is_new(live) or live.key in unready.just_started
 

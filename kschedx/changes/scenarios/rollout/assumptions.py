@@ -20,6 +20,7 @@ from kschedx.model.api.workloads.rollable import Rollable, as_rollable
 from kschedx.model.cluster.clock import format_duration, grace_period
 from kschedx.model.cluster.daemon_pods import pin_to_node
 from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.rollbacks import returns_to_running_revision
 from kschedx.replay.simulate.autoscaler import current_cluster_view
 from kschedx.replay.simulate.change import waits_for_deletion
 from kschedx.replay.simulate.controllers.facts import Basis
@@ -136,8 +137,11 @@ def _assumptions_on_pods(simulated: SimulatedRollout) -> Iterator[str]:
     world = simulated.world
     if simulated.complete:
         pods = world.initial.store.pods_of_workload(simulated.owner)
-        unready = [live.key for live in pods if live.active and live.node and not live.ready]
-        if unready:
+        supplied = world.initial.unready.supplied_in(world.snapshot)
+        waiting = (live for live in pods if live.active and live.node and not live.ready)
+        unready = [live.key for live in waiting if live not in supplied]
+        # After a rollback, the Ready pods of the old revision say more than the failing ones.
+        if unready and not returns_to_running_revision(simulated.item, world.initial.snapshot):
             verb = inflect(len(unready), "is", "are")
             yield f"its pods become Ready, although {join_few_names(unready)} {verb} not Ready now"
         return

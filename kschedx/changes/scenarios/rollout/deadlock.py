@@ -323,10 +323,10 @@ class DeadlockCause(Record, dict=True):
             )
 
     def _waits_for_old_pod(self, live: LivePod) -> bool:
-        """Return whether the controller waits for a Pending pod that it would have to replace."""
+        """Return whether the controller waits for a pod that it would have to replace."""
         item = self.rollout.item
-        is_old_and_pending = live in self.rollout.old_pods and not live.node
-        return is_old_and_pending and item.creates_pods_in_order and not item.replaces_waiting_pods
+        is_old = live.active and live in self.rollout.old_pods
+        return is_old and item.creates_pods_in_order and not item.replaces_waiting_pods
 
     def _new_pod_needs_room(self) -> bool:
         """Return whether a new pod lacks what an old pod may hold: a node, a volume or quota."""
