@@ -5,7 +5,7 @@ is Pending" would read as if the cluster were healthy. A `Row` is one labelled l
 and a row that is a "detail" is shown only with --details.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import islice
 from typing import Final
 
@@ -18,6 +18,7 @@ from kschedx.model.cluster.held_nodes import HeldNode, held_nodes
 from kschedx.model.cluster.printed_commands import kschedx
 from kschedx.model.cluster.workload_progress import started_unready_pods
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.explanation import ExplainedWorkload
 
 _MAX_ROWS: Final = 3
 """The most crashing pods, or cordoned nodes, that get a line of their own in the short answer."""
@@ -66,3 +67,15 @@ def held_node_rows(nodes: Sequence[HeldNode], *, has_others: bool) -> Iterator[R
     if nodes:
         command = kschedx("simulate-drain", nodes[0].name, options=["--ignore-daemonsets"])
         yield Row(Label.CHECK, "", (command,), is_detail=has_others)
+
+
+def recovery_rows(workloads: Iterable[ExplainedWorkload], *, has_others: bool) -> Iterator[Row]:
+    """Yield a row on those of the workloads that are held up only for the moment."""
+    names = [f"{item.kind} {item.namespace}/{item.name}" for item in workloads if item.recovers]
+    if names:
+        state = inflect(
+            len(names),
+            "is held up for now, and recovers by itself",
+            "are held up for now, and recover by themselves",
+        )
+        yield Row(Label.NOTE, f"{join_few_names(names)} {state}", is_detail=has_others)

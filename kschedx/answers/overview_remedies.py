@@ -75,6 +75,8 @@ def _with_remedy(row: OverviewRow, replays: AllReplays) -> OverviewRow:
             ManualProblem([step for step in manual_steps if not step.asks_for_more_input])
         )
         return replace(row, fix_for_all=next(iter(fixes.items), None))
+    if all(each.recovers for each in row.explanations) and len(row.owners) == 1:
+        return replace(row, forecast=Forecast(explanation.diagnosis.outlook, ()))
     shortage = explanation.lacking_room
     scale_up = explanation.scale_up
     if shortage is None and row.placed_count is None:

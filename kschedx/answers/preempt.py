@@ -111,7 +111,7 @@ def preempt(snapshot: Snapshot, question: PreemptQuestion, setup: Setup) -> Pree
         report = replace(report, left_short=tuple(workloads_left_short(outcome.effects, facts)))
     report = with_preempt_rows(report, explanation, Wording(trials.cluster, pod.namespace, pod))
     report = replace(report, rows=in_label_order((*report.rows, *setup.doubt_rows(snapshot))))
-    if not with_fixes:
+    if not with_fixes or (assumed is None and investigation.recovers):
         return report
 
     # The verdict names a higher priority only if the search accepts it as a fix, so a report with

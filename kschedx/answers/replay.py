@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterable, Sequence
 from itertools import islice
 from typing import TYPE_CHECKING, Final, TypeVar
 
+from kschedx.advice.fix import Fixes
 from kschedx.advice.pipeline import advise
 from kschedx.advice.problems.pod import PodProblem
 from kschedx.advice.remedies.autoscaler.pools import pool_fixes, with_pool_fixes
@@ -122,6 +123,8 @@ class Replay:
 
         The investigation's evidence must have been collected with `with_remedies`.
         """
+        if investigation.recovers and not all_fixes:  # --all-fixes may show how to save the wait
+            return replace(explanation, fixes=Fixes())
         evidence = investigation.evidence
         problem = PodProblem(investigation, self.scheduler, all_fixes, only_shown)
         advised = advise(problem)
@@ -154,7 +157,7 @@ class Replay:
         autoscaler = self._autoscaler if pod.pending and not pod.spec.node_name else None
         helpers = ReplayHelpers(
             self.replay_pod,
-            self._waiting_simulations,
+            self.waiting_simulations,
             autoscaler.answer if autoscaler else None,
             self._settings.ignored,
         )
@@ -193,10 +196,10 @@ class Replay:
     @property
     def outcomes(self) -> OutcomeSimulator | None:
         """The simulator for fixes and for waiting in this cluster; None for a batch scheduler."""
-        return shared_outcomes(self._waiting_simulations) if self._waiting_simulations else None
+        return shared_outcomes(self.waiting_simulations) if self.waiting_simulations else None
 
     @cached_property
-    def _waiting_simulations(self) -> WaitingSimulations | None:
+    def waiting_simulations(self) -> WaitingSimulations | None:
         """The simulations of what happens if nobody acts; None if the scheduler allows none."""
         if Ability.SIMULATE not in self.scheduler.abilities:
             return None

@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
+from kschedx.advice.fix import Fixes
 from kschedx.advice.pipeline import ManualProblem, advise
 from kschedx.advice.remedies.diagnosis_steps.proposals import Proposals
 from kschedx.answers.replay import AllReplays
@@ -154,8 +155,47 @@ def investigate_subject(
 ) -> tuple[ExplainedWorkload, Investigation | None]:
     """Return the result of `explain_subject`, and the investigation for `with_tested_fixes`.
 
-    The investigation is None if no fixes can be simulated.
+    The investigation is None if no fixes are needed, or if none can be simulated.
     """
+    explained, investigation = _investigate_present_state(subject, replays)
+    if investigation is not None and (explained.is_fault or explained.fixes.items):
+        return _after_waiting(explained, investigation, replays)
+    return explained, investigation
+
+
+def _after_waiting(
+    explained: ExplainedWorkload, present: Investigation, replays: AllReplays
+) -> tuple[ExplainedWorkload, Investigation | None]:
+    """Simulate doing nothing, and return the results of `investigate_subject` with what that shows.
+
+    If the workload recovers, that replaces the diagnosis of its `present` state.
+    """
+    from kschedx.diagnosis.explain.diagnoses.workloads import recovery
+
+    subject = present.evidence.subject
+    assert subject is not None
+    if present.decisive_lead is not None:  # such as a broken controller, or a misspelt image
+        return explained, present
+    simulations = replays.of(present.evidence.pod).waiting_simulations
+    evidence = replace(present.evidence, waiting_simulations=simulations)
+    if recovery.RecoversByItself.recognize(evidence):
+        investigation = investigate(evidence)
+        leads = tuple(lead for lead in investigation.leads if not _only_blames_change(lead))
+        investigation = replace(investigation, leads=leads)
+        if investigation.recovers:
+            recovering = _build_explanation(subject, investigation, is_fault=False)
+            return replace(recovering, fixes=Fixes(), recovers=True), None
+    rows = tuple(recovery.rows_on_later_trouble(evidence))
+    if not rows:
+        return explained, present
+    diagnosis = explained.diagnosis.with_rows(*rows)
+    return replace(explained, diagnosis=diagnosis), replace(present, evidence=evidence)
+
+
+def _investigate_present_state(
+    subject: Subject, replays: AllReplays
+) -> tuple[ExplainedWorkload, Investigation | None]:
+    """Like `investigate_subject`, but without a look at what waiting brings."""
     from kschedx.diagnosis.explain.diagnoses.workloads.states import PodsNotReady, WorkloadDiagnosis
 
     if (unused_claim := _explain_unused_claim(subject, replays)) is not None:
@@ -186,14 +226,19 @@ def with_tested_fixes(
     return replace(explained, fixes=advise(problem))
 
 
+def _only_blames_change(lead: Lead) -> bool:
+    """Return whether the lead suspects the last rollout, although no value is evidently wrong."""
+    # `meant` is the value that was probably intended, as for a typo.
+    is_mistake = lead.facts is not None and lead.facts.meant is not None
+    return lead.code == "revision-changed" and not is_mistake
+
+
 def _without_blaming_the_change(lead: Lead) -> Lead:
     """Demote a lead, which is a suspected cause, to a remark if it blames the last rollout.
 
     Other leads are returned unchanged, and so is a rollout with an evidently wrong value.
     """
-    # `meant` is the value that was probably intended, as for a typo.
-    is_mistake = lead.facts is not None and lead.facts.meant is not None
-    if lead.code != "revision-changed" or is_mistake:
+    if not _only_blames_change(lead):
         return lead
     return replace(lead, certainty=Certainty.POSSIBLE, in_headline=False, facts=None)
 
@@ -266,14 +311,17 @@ def effect_on_cron_job(pod: Pod, replays: AllReplays) -> tuple[str, ...]:
     return (f"this affects CronJob {cron_job.name}: {diagnosis.reason}",)
 
 
-def faulty_workloads(
+def held_up_workloads(
     replays: AllReplays, namespace: str | None, selector: Selector = EVERYTHING
 ) -> Iterator[ExplainedWorkload]:
-    """Yield the workloads that lack pods or are stuck, if something shows why."""
+    """Yield the workloads that lack pods or are stuck, if something shows why.
+
+    Each of them either `is_fault`, or `recovers` by itself.
+    """
     troubled = troubled_workloads(replays.snapshot, namespace, replays.setup.server, selector)
     for workload, pods, state in troubled:
         subject = Subject(workload, pods, state)
-        explained = explain_subject(subject, replays)
+        explained, investigation = _investigate_present_state(subject, replays)
         if replays.snapshot.lacks_pods:
             from kschedx.diagnosis.explain.diagnoses.workloads.states import count_unseen_pods
 
@@ -286,6 +334,8 @@ def faulty_workloads(
             lead.in_headline for lead in diagnosis.leads
         )
         if explained.is_fault and has_cause:
+            if investigation is not None:
+                explained, _ = _after_waiting(explained, investigation, replays)
             yield explained
 
 

@@ -15,7 +15,7 @@ from typing import Final
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.answers.replay import AllReplays, Replay, map_pending, pods_in
 from kschedx.answers.setup import Setup
-from kschedx.answers.subjects import faulty_workloads
+from kschedx.answers.subjects import held_up_workloads
 from kschedx.base.parallel import ParallelMap, map_sequentially
 from kschedx.base.record import replace
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
@@ -98,7 +98,8 @@ def watch(
             entry.missing,
             entry.diagnosis.reason,
         )
-        for entry in faulty_workloads(replays, namespace)
+        for entry in held_up_workloads(replays, namespace)
+        if entry.is_fault
     )
     return WatchReport(tuple(workloads[key] for key in sorted(workloads)), tuple(faulty))
 

@@ -14,15 +14,21 @@ from typing import TYPE_CHECKING
 
 from kschedx.answers.grouping import group_by_reasons, grouped_report, grouping_key
 from kschedx.answers.limited import with_work_limit
-from kschedx.answers.overview_notes import crash_rows, crashing_pods, held_node_rows, nodes_held_by
+from kschedx.answers.overview_notes import (
+    crash_rows,
+    crashing_pods,
+    held_node_rows,
+    nodes_held_by,
+    recovery_rows,
+)
 from kschedx.answers.replay import AllReplays, ExplainedPod, Replay, map_pending, pods_in
 from kschedx.answers.resource_pods import ResourcePods, find_resource
 from kschedx.answers.setup import Setup
 from kschedx.answers.subjects import (
     OTHER_SUBJECT_WORDS,
     effect_on_cron_job,
-    faulty_workloads,
     find_other_subject,
+    held_up_workloads,
     investigate_subject,
     require_namespace,
     subject_for,
@@ -357,8 +363,9 @@ def _explain_all_pending(question: WhyQuestion, replays: AllReplays) -> WhyRepor
         report = admissions.add_overview(
             report, admissions.waiting_jobs(namespace, question.selector)
         )
-    faulty = list(faulty_workloads(replays, namespace, question.selector))
-    is_empty = not (pods or report.admissions or faulty)
+    held_up = list(held_up_workloads(replays, namespace, question.selector))
+    faulty = [workload for workload in held_up if workload.is_fault]
+    is_empty = not (pods or report.admissions or held_up)
     notes: tuple[Row, ...] = ()
     if is_empty:  # Without a note, the empty answer could be mistaken for a healthy cluster.
         label_clause = "" if question.selector.empty else " with these labels"
@@ -380,6 +387,7 @@ def _explain_all_pending(question: WhyQuestion, replays: AllReplays) -> WhyRepor
         notes += tuple(dead_node_rows(dead_nodes, has_others=has_others, is_said=is_already_listed))
     crashes = dict(crashing_pods(pods, replays))
     notes += tuple(crash_rows(crashes, has_others=has_others))
+    notes += tuple(recovery_rows(held_up, has_others=has_others))
     held_nodes = nodes_held_by(pods, snapshot)
     notes += tuple(held_node_rows(held_nodes, has_others=has_others))
     return replace(

@@ -110,6 +110,8 @@ def add_nearby_reports(
     diagnoses = [part.diagnosis for part in (featured, report.workload) if part is not None]
     codes = {diagnosis.code for diagnosis in diagnoses}
     quoted = {statement.source for diagnosis in diagnoses for statement in diagnosis.statements}
+    if report.workload is not None and report.workload.recovers:
+        codes.add("quota-exceeded")  # The Warnings on a quota that frees up would only alarm.
     if featured and featured.scale_up:
         quoted.update(featured.scale_up.events_read)
     shown_leads = [lead for diagnosis in diagnoses for lead in diagnosis.leads if lead.rows]

@@ -165,7 +165,9 @@ CASES = {
         recorded("reports/host-port-held-by-platform-exporter"), "leave-host-network"
     ),
     "change-can-work": Case(cell("try", "new-selector.surging-daemonset"), "correct-value"),
-    "waiting-is-enough": Case(recorded("reports/preemption-waits-for-victim"), "add-node"),
+    "waiting-is-enough": Case(
+        recorded("cases/a04-the-terminating-twin-anchors-the-affinity", "--all-fixes"), "uncordon"
+    ),
     "deep-cut": Case(recorded("cases/e04-nomination-that-no-longer-fits"), "lower-request"),
     "destroys": Case(
         recorded("cases/e06-nominated-node-tainted"), "remove-taint+end-deletion", WARNINGS

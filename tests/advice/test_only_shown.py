@@ -22,18 +22,19 @@ def test_short_screen_simulates_nothing_but_a_harmless_wait():
     with counted(Experiment, "outcome") as simulated:
         screen = Screen.of(ask(*HARMLESS_WAIT).out)
 
-    assert [fix.action for fix in screen.fixes] == ["Wait for the terminating pod to end"]
-    assert simulated.call_count == 1
+    assert not screen.fixes
+    # Only waiting is simulated: for the Pending pod, and for its whole workload.
+    experiments = [call.args[0] for call in simulated.call_args_list]
+    assert [each.is_unattended for each in experiments] == [False, True]
+    assert all(each.snapshot is each.before.snapshot for each in experiments)
 
 
-def test_other_forms_keep_the_fixes_beside_a_harmless_wait():
+def test_only_the_longer_search_has_fixes_beside_a_harmless_wait():
     (explanation,) = json.loads(ask(*HARMLESS_WAIT, "-o", "json").out)["explanations"]
-    actions = [fix["action"] for fix in explanation["fixes"]["items"]]
 
-    assert [action.split()[0] for action in actions] == ["Wait", "Uncordon", "Remove"]
-    assert "2. Or uncordon n1" in ask(*HARMLESS_WAIT, "--details").out
+    assert explanation["fixes"]["items"] == []
     assert "2. Or uncordon n1" in ask(*HARMLESS_WAIT, "--all-fixes").out
-    assert "kubectl uncordon n1" in ask(*HARMLESS_WAIT, "--fix", "2").out
+    assert "kubectl uncordon n1" in ask(*HARMLESS_WAIT, "--all-fixes", "--fix", "2").out
 
 
 def test_no_orders_are_sampled_for_a_partial_fix_beside_a_complete_one(tmp_path):

@@ -157,7 +157,7 @@ CASES: dict[str, tuple[str, list[Raw], str, int]] = {
     "new pod crashes": ("deploy", rollout(JUST_NOW, CRASH), "pods-not-ready", 1),
     "ReplicaSet refused": ("deploy", [*counted(0), NO_REPLICA_SET], "creation-refused", 1),
     "refused change undone": ("deploy", [*counted(1), NO_REPLICA_SET], "no-pending-pod", 0),
-    "old pod stops": ("sts", stopping("2026-03-10T09:40:20Z"), "pods-missing", 0),
+    "old pod stops": ("sts", stopping("2026-03-10T09:40:20Z"), "recovers-by-itself", 0),
     "old pod never stops": ("sts", stopping(EARLIER), "pods-missing", 1),
     "for other nodes": ("ds", selecting("kubernetes.io/os", "windows"), "selects-no-node", 0),
     "misspelled selector": ("ds", selecting("kubernetes.io/os", "Linux"), "selects-no-node", 1),

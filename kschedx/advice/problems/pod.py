@@ -238,14 +238,15 @@ class PodProblem(EditProblem):
 
     @property
     def _waiting_suffices(self) -> bool:
-        """Whether the advice is to wait, and that gets all pods a node without an eviction."""
+        """Whether the workload recovers, or the advice to wait works without an eviction."""
+        if self.investigation.recovers:
+            return True
         advises_waiting = any(
             step.remedy is RemedyKind.WAIT
             for step in proposals_for(self.investigation).manual_steps
         )
         outcome = self.evidence.waiting_outcome if advises_waiting else None
-        # `harm.most` is the number of evicted pods in the worst order of events.
-        return outcome is not None and outcome.reaches_goal and not outcome.harm.most
+        return outcome is not None and outcome.needs_no_help
 
 
 def _deleted_pods(fix: Fix) -> Iterator[str]:

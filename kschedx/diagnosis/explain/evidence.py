@@ -23,7 +23,7 @@ from kschedx.diagnosis.explain.forecasts.if_pods_leave import (
     fits_once_recovered,
     summarize_preemption,
 )
-from kschedx.diagnosis.explain.forecasts.waiting import WaitingSimulations
+from kschedx.diagnosis.explain.forecasts.waiting import WaitingSimulations, has_moving_pod
 from kschedx.diagnosis.explain.leads.actors import Actor, find_actor
 from kschedx.diagnosis.explain.rejections.also_blocked import AlsoBlocked
 from kschedx.diagnosis.explain.rejections.funnel import (
@@ -67,6 +67,7 @@ from kschedx.model.cluster.template_differences import TemplateDifferences
 from kschedx.model.cluster.units import Unit
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.cluster.workload import WorkloadState, workload_state
+from kschedx.model.cluster.workload_progress import started_unready_pods
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.model.snapshot.unknown_fields import UNNAMED
 from kschedx.replay.autoscalers.scale_up import ReplayAutoscaler
@@ -79,6 +80,7 @@ from kschedx.replay.simulate.outcome import Outcome
 
 if TYPE_CHECKING:
     from kschedx.replay.autoscalers.autoscaler import Autoscaler
+    from kschedx.replay.simulate.waiting_forecast import WaitingForecast
 
 C = TypeVar("C", bound=Cause)
 _ROOM_IS_BEING_FREED: Final = (Situation.PREEMPTION_WILL_HELP, Situation.WAITING_FOR_TERMINATING)
@@ -355,6 +357,41 @@ class Evidence(Record, dict=True):
         if self.gets_new_node and outcome and not outcome.best.placed:
             return None  # the autoscaler reports a node of which the simulation knows nothing
         return outcome
+
+    @cached_property
+    def waiting_forecast(self) -> WaitingForecast | None:
+        """What becomes of the workload once the pods that stop or start now have done so.
+
+        It is None if that is not known, or is not worth a simulation.
+        """
+        simulations = self.waiting_simulations
+        if simulations is None:
+            return None
+        if (subject := self.subject) is not None:
+            return simulations.forecast_for_workload(subject.item, subject.pods, subject.state)
+        return simulations.forecast_for_pod(self.pod) if self._may_only_wait_its_turn else None
+
+    @property
+    def _may_only_wait_its_turn(self) -> bool:
+        """Whether the pod may be starting, or get a node once others have stopped or started."""
+        if self.pod_exists and started_unready_pods([self.pod]):
+            # Only a known time can show that the pod has just started, and is not failing.
+            return self.cluster.calendar.known
+        if not self.pod_exists or self.situation not in _WAITING_MAY_HELP or self.gets_new_node:
+            return False
+        if self.situation is Situation.ROLLOUT_DEADLOCK:
+            # An old pod stops as soon as another new pod is Ready, which may end the deadlock.
+            owner = self.template_owner
+            siblings = pods_of(self.snapshot, owner) if isinstance(owner, Workload) else ()
+            return has_moving_pod(siblings)
+        outcome = self.waiting_outcome
+        return outcome is not None and outcome.needs_no_help
+
+    @property
+    def recovery(self) -> WaitingForecast | None:
+        """The `waiting_forecast` if the workload recovers by itself; otherwise None."""
+        forecast = self.waiting_forecast
+        return forecast if forecast is not None and forecast.recovers else None
 
     @property
     def gets_new_node(self) -> bool:

@@ -21,7 +21,7 @@ from kschedx.diagnosis.explain.diagnoses.foreign_rules import added_rule_rows
 from kschedx.diagnosis.explain.diagnoses.table import diagnose
 from kschedx.diagnosis.explain.evidence import Evidence, workload_evidence
 from kschedx.diagnosis.explain.forecasts.higher_priority import HelpfulPriority
-from kschedx.diagnosis.explain.forecasts.outlook import Outlook
+from kschedx.diagnosis.explain.forecasts.outlook import Outlook, recovery_outlook, recovery_rows
 from kschedx.diagnosis.explain.forecasts.preemption_rows import (
     lowest_priority_that_helps,
     may_need_priority,
@@ -128,8 +128,10 @@ class Investigation(TracedDiagnosis):
     def culprit(self) -> "Culprit | None":
         """The recent changes that are to blame; None if there are none.
 
-        No changes are looked for if a broken component explains the problem.
+        No changes are looked for if a broken component explains the problem, or if it is passing.
         """
+        if self.recovers:
+            return None
         if self.decisive_lead is not None and self.decisive_lead.deepest.code == "actor-broken":
             return None
         from kschedx.diagnosis.explain.history.culprit import culprit_of
@@ -339,12 +341,21 @@ class Investigation(TracedDiagnosis):
         return lead.rows
 
     @property
+    def recovers(self) -> bool:
+        """Whether a simulation shows that waiting is enough, and no lead speaks against it."""
+        if self.decisive_lead or any(lead.outlook and lead.rows for lead in self.leads):
+            return False
+        return self.evidence.recovery is not None
+
+    @property
     def outlook(self) -> Outlook | None:
         """What happens if nobody acts; None if unknown. A lead overrules the diagnosis."""
         leads_with_outlook = (lead for lead in self.leads if lead.outlook and lead.rows)
         main_lead = self.decisive_lead or next(leads_with_outlook, None)
         if main_lead and main_lead.outlook:
             return main_lead.outlook
+        if self.evidence.subject is None and self.recovers:
+            return recovery_outlook(self.evidence)
         return self.diagnosis.outlook(self.evidence)
 
 
@@ -520,6 +531,7 @@ def common_rows(evidence: Evidence) -> Iterator[Row]:
         yield from autoscaler_rows(evidence)
         yield from preemption_rows(evidence)
         yield from _rows_after_waiting(evidence)
+        yield from recovery_rows(evidence)
 
 
 def _rows_after_waiting(evidence: Evidence) -> Iterator[Row]:

@@ -133,6 +133,8 @@ class ExplainedWorkload(WorkloadState, kw_only=True):
     fixes: Hidden[Fixes]
     is_fault: Hidden[bool]
     """Whether something is wrong that is not on purpose, and will not go away by itself."""
+    recovers: Hidden[bool] = False
+    """Whether a simulation has shown that the workload gets all its pods if nobody acts."""
 
     @published
     def changes(self) -> tuple[RecentChange, ...]:
@@ -238,6 +240,8 @@ class Explanation(Record):
     """The expected reaction of the autoscaler; null if there is none, or no new node is needed."""
     waiting_outcome: Outcome | None = None
     """How far the pod's workload gets if nobody acts; null if that was not simulated."""
+    recovers: Hidden[bool] = False
+    """Whether the workload only waits for pods that are stopping or starting."""
     fixes: Fixes | None = None
     """The changes that would let the pod run; null if no search for fixes was made."""
     requests: tuple[ResourceRequest, ...] = ()
@@ -329,7 +333,7 @@ class Explanation(Record):
     @property
     def solves_itself(self) -> bool:
         """Whether preemption, terminating pods or the autoscaler make room without the user."""
-        only_waits = self.situation in (
+        only_waits = self.recovers or self.situation in (
             Situation.PREEMPTION_WILL_HELP,
             Situation.WAITING_FOR_TERMINATING,
         )

@@ -165,7 +165,9 @@ def with_summary(
     evidence = investigation.evidence
     diagnosis = ReportedDiagnosis.of(investigation, with_rows=with_rows)
     remarks = all_remarks(evidence) if with_rows or evidence.attempt.unknown_fields else ()
-    outline = replace(outline, diagnosis=diagnosis, remarks=remarks)
+    outline = replace(
+        outline, diagnosis=diagnosis, remarks=remarks, recovers=investigation.recovers
+    )
     if not evidence.replayed or evidence.situation in NO_LONGER_TRIED:
         return outline
     return replace(

@@ -20,9 +20,9 @@ from kschedx.base.record import Record
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.pod_creation import CreationRefusal
+from kschedx.model.cluster.retries import MAX_PAUSE_SECONDS
 
 _BASE_DELAY_SECONDS: Final = Fraction(5, 1000)
-_MAX_DELAY_SECONDS: Final = 1000
 _SYNCS_PER_CHANGE: Final = 3
 """The estimated number of failed syncs of a real controller for each simulated one."""
 _MIN_VARIED_DELAY_SECONDS: Final = 1
@@ -62,7 +62,7 @@ class _Backoff(Record):
     def _next_delay(self) -> Seconds:
         # 20 doublings already exceed the maximum, so a larger exponent would change nothing.
         doublings = min(self.failures, 20)
-        return min(_BASE_DELAY_SECONDS * (1 << doublings), Fraction(_MAX_DELAY_SECONDS))
+        return min(_BASE_DELAY_SECONDS * (1 << doublings), Fraction(MAX_PAUSE_SECONDS))
 
 
 class BlockedControllers:
@@ -121,4 +121,4 @@ class BlockedControllers:
                         _MIN_VARIED_DELAY_SECONDS,
                     )
                     delay = possible_delays[choose(3)]
-                yield owner, now + min(delay, _MAX_DELAY_SECONDS)
+                yield owner, now + min(delay, MAX_PAUSE_SECONDS)

@@ -120,6 +120,8 @@ class Experiment(Record, dict=True):
     """Waiting pods that are deleted once `item` is applied. Until then, they may preempt."""
     other_workloads: Sequence[Workload] = ()
     """Other workloads that are applied with `item`."""
+    is_unattended: bool = False
+    """Whether nobody acts: each simulated controller goes on, and no hook outside it finishes."""
 
     @classmethod
     def of(cls, control_plane: ControlPlane, snapshot: Snapshot, pod: Pod) -> Self:
@@ -138,6 +140,11 @@ class Experiment(Record, dict=True):
         if top_owner != owner and before.store.workloads[top_owner].members:
             owner = top_owner
         return cls(control_plane, before, snapshot, owner)
+
+    @property
+    def first_result(self) -> Result:
+        """The simulation of the least favourable order of events."""
+        return self._first_run.result
 
     def outcome(self, wanted: WantedOutcome = WantedOutcome.ANY) -> Outcome:
         """Return the workload's worst outcome over the orders of events that can differ."""
@@ -320,6 +327,8 @@ class Experiment(Record, dict=True):
             # This is a Job that lacks pods, as for a quota. Its controller goes on creating them.
             item = stored
             setup.append(MarkNew((self.owner,)))
+        elif item is None and stored is not None and self.is_unattended:
+            item = stored
         elif item is None and stored is not None and not stored.members:
             # There is nothing to apply. Only an operator's workload (with `members`) keeps running.
             setup.append(_FreezeWorkload(self.owner))
@@ -340,12 +349,14 @@ class Experiment(Record, dict=True):
         completion = CertainCompletion(self.owner)
         steps = (
             Apply((*self.other_workloads, *filter(None, [item]))),
+            *([_SyncReplicaSets(self.owner)] if self.is_unattended else []),
             DeletePods(tuple(self.deleted_later)),
             *self._steps_to_join_nodes(late),
             _QueueHeldPods(),
             Settle(completion.check),
         )
         conditions = Conditions(
+            keeps_waiting=self.is_unattended,
             keeps_first_order=True,
             is_late=None if by_age else is_late,
             queued_later=queued_later,
@@ -376,6 +387,18 @@ class _FreezeWorkload(Step):
         if parent is not None and self.owner in store.replica_sets_of(parent):
             del store.workloads[parent]  # a Deployment would look for its ReplicaSet
         del store.workloads[self.owner]
+
+
+class _SyncReplicaSets(Step):
+    """Let each ReplicaSet of a workload try to create the pods that it lacks, as real ones do."""
+
+    owner: Owner
+
+    def perform(self, simulation: Simulation) -> None:
+        world = simulation.world
+        for replica_set in world.store.replica_sets_of(self.owner):
+            if replica_set in world.store.workloads:
+                world.dirty[replica_set] = None
 
 
 class _QueueHeldPods(Step):

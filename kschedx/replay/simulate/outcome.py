@@ -348,6 +348,11 @@ class Outcome(Record):
         return self.otherwise or self
 
     @property
+    def needs_no_help(self) -> bool:
+        """Whether the goal is reached, and no pod is preempted in any order of events."""
+        return self.reaches_goal and not self.harm.most
+
+    @property
     def may_fail(self) -> bool:
         """Whether the goal is reached only in some orders of events."""
         return self.best.reaches_goal and not self.reaches_goal

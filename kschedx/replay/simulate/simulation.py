@@ -77,7 +77,7 @@ _EVENTS_PER_POD: Final = 10
 
 Only the pods of the workloads under test count.
 """
-_OVERDUE_SECONDS: Final = 60
+OVERDUE_SECONDS: Final = 60
 """Time past its deletion timestamp after which a terminating pod is considered stuck."""
 _LAG_SECONDS: Final = Fraction(1, 2)
 """Time by which a controller is late, in an order of events in which it lags."""
@@ -174,7 +174,7 @@ class Simulation:
             calendar = world.initial.calendar
             deadline = calendar.seconds_from_start(live.pod.metadata.deletion_timestamp)
             # Only a snapshot that records when it was taken can show that a pod is overdue.
-            is_overdue = deadline is not None and calendar.known and deadline < -_OVERDUE_SECONDS
+            is_overdue = deadline is not None and calendar.known and deadline < -OVERDUE_SECONDS
             if live.pod.blocking_finalizers or is_overdue:
                 world.store.pods.put(replace(live, stuck=True))
             elif live.terminal:  # its containers have stopped already

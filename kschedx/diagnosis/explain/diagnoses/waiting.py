@@ -86,7 +86,7 @@ class RolloutStuck(Diagnosis):
         deadlock = evidence.what_if.deadlock
         if deadlock is None or evidence.situation is not Situation.ROLLOUT_DEADLOCK:
             return None
-        if evidence.gets_new_node:  # the autoscaler's new node will end the deadlock
+        if evidence.gets_new_node or evidence.recovery:  # a new node or pod ends the deadlock
             return None
         node = deadlock.nodes[0]
         pods = tuple(pod.key for pod in deadlock.pods)

@@ -15,9 +15,15 @@ from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.if_pods_leave import PreemptionVerdict
 from kschedx.diagnosis.explain.rejections.blockers import is_cordon
 from kschedx.diagnosis.explain.situation import LACKS_A_NODE, Situation
-from kschedx.diagnosis.rows.outcomes import describe_added_nodes, describe_scheduled_pods
+from kschedx.diagnosis.rows.outcomes import (
+    both_or_all,
+    describe_added_nodes,
+    describe_scheduled_pods,
+)
+from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.meta import Object
 from kschedx.model.api.quantity import PODS
+from kschedx.model.cluster.clock import Timing, format_rounded
 from kschedx.model.cluster.needs import Need, NeedKind
 from kschedx.model.cluster.ownership import ends_by_itself, pods_of, rollable_owner
 from kschedx.model.cluster.pod_view import PodView
@@ -43,7 +49,8 @@ class Trend(enum.Enum):
 class Outlook(Record):
     """What happens if nobody acts.
 
-    A promise that the problem ends needs a simulation, so only `simulated_outlook` may make one.
+    A promise that the problem ends needs a simulation, so only `simulated_outlook` and
+    `recovery_outlook` may make one.
     """
 
     trend: Trend
@@ -99,6 +106,50 @@ def simulated_outlook(outcome: Outcome, *, has_joined: bool = False) -> Outlook 
     if new_nodes_clause := describe_added_nodes(outcome):
         return Outlook(trend, f"{new_nodes_clause}, and {describe_scheduled_pods(outcome)}")
     return Outlook(trend, describe_scheduled_pods(outcome))
+
+
+def recovery_outlook(evidence: Evidence, addition: str = "") -> Outlook:
+    """Return the outlook of a workload that has a `recovery`. `addition` follows the duration."""
+    forecast = evidence.recovery
+    assert forecast is not None
+    outcome = forecast.outcome
+    if forecast.is_rollout and outcome.stop is None:
+        clause = "the rollout completes"
+    else:
+        all_pods = f"{both_or_all(outcome.wanted)} pods"
+        clause = inflect(outcome.wanted, "its pod is Ready", f"{all_pods} are Ready")
+    if forecast.seconds is not None:
+        clause += f" in about {format_rounded(forecast.seconds)}{addition}"
+    if not forecast.has_working_pod:
+        clause += ", if the new pods start"
+    if new_nodes := describe_added_nodes(outcome):
+        clause = f"{new_nodes}, and {clause}"
+    # In these cases, the answer has said what the wait is for.
+    said_in = (Situation.WAITING_FOR_TERMINATING, Situation.ALREADY_PLACED)
+    if not (evidence.subject or evidence.situation in said_in):
+        count = len(forecast.stopping or forecast.starting)
+        event = inflect(count, "has", "have") + (" stopped" if forecast.stopping else " started")
+        clause = f"once {name_awaited_pods(evidence)} {event}, {clause}" if count else clause
+    return Outlook(Trend.MAY_END if outcome.assumptions else Trend.ENDS, clause)
+
+
+def recovery_rows(evidence: Evidence) -> Iterator[Row]:
+    """Yield what the `recovery_outlook` assumes; nothing if there is no such outlook."""
+    if (forecast := evidence.recovery) is None:
+        return
+    yield from (Row(Label.ASSUMES, text) for text in forecast.outcome.assumptions)
+    if forecast.seconds is not None:
+        start = format_rounded(Timing().start_seconds)
+        text = f"a pod takes its whole grace period to stop, and {start} to start"
+        yield Row(Label.ASSUMES, text, is_detail=True)
+
+
+def name_awaited_pods(evidence: Evidence) -> str:
+    """Return the pods that a workload with a `recovery` waits for, such as "pod web-2"."""
+    forecast = evidence.recovery
+    assert forecast is not None
+    keys = forecast.stopping or forecast.starting
+    return f"{inflect(len(keys), 'pod', 'pods')} {evidence.join_short_names(keys)}"
 
 
 def default_outlook(evidence: Evidence) -> Outlook | None:

@@ -59,7 +59,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, format_exact
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.named_objects import NO_SERVICE_ACCOUNT, names_by_refusal_code
-from kschedx.model.cluster.ownership import pods_of, replica_sets_of
+from kschedx.model.cluster.ownership import pods_of
 from kschedx.model.cluster.pod_creation import (
     CreationRefusal,
     NotCreated,
@@ -69,11 +69,10 @@ from kschedx.model.cluster.pod_creation import (
 from kschedx.model.cluster.printed_commands import join_commands, kubectl
 from kschedx.model.cluster.quotas import QuotaRefusal, counted_resource
 from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.cluster.workload_progress import active_pods
+from kschedx.model.cluster.retries import names_to_retry, retry_command
 from kschedx.model.ecosystem.event_phrases import Meaning
 from kschedx.model.ecosystem.injectors import INJECTOR_OF, REQUESTS, amount_annotation
 from kschedx.model.snapshot.admission.pod_security import ENFORCE_LABEL
-from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 
 _SAVED_QUOTA_FILE: Final = "saved-quota.yaml"
 
@@ -127,22 +126,10 @@ def namespace_terminating_steps(
 def refusal_ended_steps(diagnosis: RefusalEnded, evidence: Evidence) -> Iterator[ManualStep]:
     """Yield how to make the controller try again now, as the cause of its refusal is gone."""
     workload = subject_of(evidence).item
-    snapshot = evidence.snapshot
-    if not isinstance(workload, APPLIED_WORKLOADS):
-        return
-    # Any update of the object that creates the pods ends its controller's backoff.
-    owners = replica_sets_of(snapshot, workload) if workload.uses_replica_sets else (workload,)
-    names = []
-    for owner in owners:
-        if len(active_pods(pods_of(snapshot, owner))) < owner.desired_pods:
-            names.append(f"{owner.kind_name.lower()}/{owner.name}")
-    if names:
-        annotation = f"retried-at={evidence.cluster.calendar.start:%Y%m%dT%H%M%S}"
+    if names := names_to_retry(workload, evidence.snapshot):
         yield ManualStep(
             f"Annotate {join_few_names(names)}, so that the controller tries again now",
-            command=kubectl(
-                "annotate", *names, "-n", workload.namespace, "--overwrite", annotation
-            ),
+            command=retry_command(workload, evidence.cluster),
             result="the controller creates the missing pods, without a new rollout",
         )
 

@@ -48,6 +48,7 @@ from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.job import CronJob
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Scalable, Workload
 from kschedx.model.cluster import workload_progress as progress
 from kschedx.model.cluster.claims import writable_claims
@@ -217,7 +218,14 @@ def pod_name_taken_steps(diagnosis: PodNameTaken, evidence: Evidence) -> Iterato
 
 def pods_missing_steps(diagnosis: PodsMissing, evidence: Evidence) -> Iterator[ManualStep]:
     """Yield where to look if pods are missing, unless a kubelet's rejection explains that."""
-    if not any(map(is_rejected, subject_of(evidence).pods)):
+    item = subject_of(evidence).item
+    forecast = evidence.waiting_forecast
+    if forecast is not None and forecast.is_rollout and isinstance(item, Rollable):
+        # The pods are missing only for the moment, and the trouble comes later in the rollout.
+        target = f"{item.kind.lower()}/{item.name}"
+        command = kschedx("simulate-upgrade", target, options=("-n", item.namespace))
+        yield reading_step("See how its rollout goes on, and what would help", command)
+    elif not any(map(is_rejected, subject_of(evidence).pods)):
         yield _read_more_step(evidence)
 
 

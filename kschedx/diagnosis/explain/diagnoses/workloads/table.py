@@ -8,9 +8,16 @@ class, `NoPendingPod`, always applies.
 from typing import Final
 
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
-from kschedx.diagnosis.explain.diagnoses.workloads import dead_nodes, denials, refusals, states
+from kschedx.diagnosis.explain.diagnoses.workloads import (
+    dead_nodes,
+    denials,
+    recovery,
+    refusals,
+    states,
+)
 
 WORKLOAD_DIAGNOSES: Final[tuple[type[Diagnosis], ...]] = (
+    recovery.RecoversByItself,
     refusals.NamespaceTerminating,
     refusals.WebhookFails,
     denials.WebhookDenies,
