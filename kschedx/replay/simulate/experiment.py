@@ -349,7 +349,6 @@ class Experiment(Record, dict=True):
         completion = CertainCompletion(self.owner)
         steps = (
             Apply((*self.other_workloads, *filter(None, [item]))),
-            *([_SyncReplicaSets(self.owner)] if self.is_unattended else []),
             DeletePods(tuple(self.deleted_later)),
             *self._steps_to_join_nodes(late),
             _QueueHeldPods(),
@@ -387,18 +386,6 @@ class _FreezeWorkload(Step):
         if parent is not None and self.owner in store.replica_sets_of(parent):
             del store.workloads[parent]  # a Deployment would look for its ReplicaSet
         del store.workloads[self.owner]
-
-
-class _SyncReplicaSets(Step):
-    """Let each ReplicaSet of a workload try to create the pods that it lacks, as real ones do."""
-
-    owner: Owner
-
-    def perform(self, simulation: Simulation) -> None:
-        world = simulation.world
-        for replica_set in world.store.replica_sets_of(self.owner):
-            if replica_set in world.store.workloads:
-                world.dirty[replica_set] = None
 
 
 class _QueueHeldPods(Step):

@@ -28,7 +28,6 @@ from kschedx.model.cluster.accounting import resize_may_evict
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.revisions import without_hash
 from kschedx.model.cluster.rollbacks import restored_revision
 from kschedx.replay.engine.causes.simulation import Unknown
 from kschedx.replay.simulate import kubelet, scheduling
@@ -193,15 +192,16 @@ class Simulation:
             world.watched.add(owner)
             world.set_workload(workload)
             world.dirty[owner] = None
-            # Sync the ReplicaSet with this template too, as it may still lack a refused pod. For an
-            # operator's workload, these are its pods' direct owners, which may not have been read.
+            # Sync the ReplicaSets that still lack a pod, such as a refused one. For an operator's
+            # workload, these are its pods' direct owners, which may not have been read.
             restored = restored_revision(workload)
             for replica_set in world.store.replica_sets_of(owner):
                 stored = world.store.workloads.get(replica_set)
-                if stored is not None and stored.name == restored:
+                if stored is None or not stored.holds_one_revision:
+                    continue
+                if stored.name == restored:
                     world.set_workload(_with_annotations_of(workload.template, stored))
-                    world.dirty[replica_set] = None
-                elif stored is not None and without_hash(stored.template) == workload.template:
+                if stored.replicas != len(world.store.active_pods_of(replica_set)):
                     world.dirty[replica_set] = None
             reconcile(world)
         world.last_change = world.now

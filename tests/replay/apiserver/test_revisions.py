@@ -355,3 +355,12 @@ def test_a_manifest_cannot_claim_to_be_a_revision(source, answer):
     report = answer(cluster, source, *APPLY, applied=manifest("Deployment", claiming))
 
     assert verdict(report) == "stuck"
+
+
+@pytest.mark.parametrize("kind", WITH_REPLICA_SETS)
+def test_a_running_rollout_creates_the_pod_that_its_replica_set_lacks(kind, answer):
+    *cluster, _ = stuck_cluster(kind, template("500m", "web:2"))
+
+    report = answer(cluster, "dump", "simulate-upgrade", f"{kind}/web", "-n", "shop")
+
+    assert verdict(report) == "ok"
