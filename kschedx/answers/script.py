@@ -64,7 +64,7 @@ def try_script(
     """Simulate the commands, and search for fixes if they have a risk.
 
     `on_settled` gets the report before that search, to show it early. Raises KschedxError if a line
-    cannot be read, or if nothing changes and kubectl fails before it sends a write.
+    cannot be read, or if nothing changes because the input lacks the kind that a command names.
     """
     result = assess_with_pod_metrics(partial(_assess, script, setup, options), snapshot, setup)
     run = as_script_run(result.worst)
@@ -78,7 +78,7 @@ def try_script(
     outcome = change_outcome(assessment)
     error = None
     if not any(end.has_changed_cluster for end in run.ends):
-        error = _first_refused_write(run)
+        error = _first_refusal(run)
         # A command that waits, such as `kubectl rollout status`, completes without any change.
         waits = any(isinstance(command, WaitFor) for command in commands)
         if outcome is ChangeOutcome.COMPLETES and not waits:
@@ -135,19 +135,19 @@ def try_script(
     )
 
 
-def _first_refused_write(run: SimulatedScript) -> KschedxError | None:
-    """Return the error of the first failing kubectl command; None if no such command fails.
+def _first_refusal(run: SimulatedScript) -> KschedxError | None:
+    """Return the error of the first kubectl command that is refused; None if there is none.
 
-    That error is a result only if the API server has refused a write. Any other, such as a name
-    that is not found, is a mistake in the question, and is raised.
+    Raises KschedxError if a command names an object of a kind that the input lacks. That is a
+    mistake in the question and no refusal, because the cluster may well have the object.
     """
     for end in run.ends:
-        refusal = end.refusal or next(iter(end.request.not_in_input_errors), None)
-        if refusal is not None and end.command.program == "kubectl":
-            error = with_line_number(refusal, end.command.line)
-            if not end.request.refused_writes:
-                raise error
-            return error
+        if end.command.program != "kubectl":
+            continue
+        if end.refusal is not None:
+            return with_line_number(end.refusal, end.command.line)
+        if end.request.not_in_input_errors:
+            raise with_line_number(end.request.not_in_input_errors[0], end.command.line)
     return None
 
 

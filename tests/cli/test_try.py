@@ -169,9 +169,6 @@ def test_what_is_not_simulated_is_no_pass(cluster):
 @pytest.mark.parametrize(
     ("command", "code", "said"),
     [
-        ("kubectl scale deploy/wbe --replicas=1", 3, "did you mean"),
-        ("kubectl delete node n9 --dry-run=server", 3, "n9"),
-        ("kubectl label pods -l app=none a=b", 3, "no Pod in namespace default matches"),
         ("kubectl cordon n1 && kubectl cordon $NODE", 2, "line 1: "),
         ("runbook.sh", 2, "kschedx try - < FILE"),
     ],
@@ -180,6 +177,21 @@ def test_error_has_its_exit_code_and_no_answer(cluster, command, code, said):
     answer = ask("try", *cluster, command)
 
     assert (answer.code, answer.out) == (code, "")
+    assert said in answer.err
+
+
+@pytest.mark.parametrize(
+    ("command", "said"),
+    [
+        ("kubectl scale deploy/wbe --replicas=1", "did you mean"),
+        ("kubectl delete node n9 --dry-run=server", "n9"),
+        ("kubectl label pods -l app=none a=b", "no Pod in namespace default matches"),
+    ],
+)
+def test_a_missing_object_has_an_answer_beside_its_error(cluster, command, said):
+    answer = ask("try", *cluster, command)
+
+    assert (answer.code, answer.out.partition(":")[0]) == (3, "Refused")
     assert said in answer.err
 
 
