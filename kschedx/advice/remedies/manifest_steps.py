@@ -200,14 +200,14 @@ def _retain_claims(facts: ClaimsNotRetained, name: ObjectName) -> tuple[Candidat
     diff = field_diff(f"{name.kind} {name.name}", f"spec.{field}", "Delete", "Retain")
     action = f"Set {field} to Retain first"
     result = "the claims and their data stay"
-    if not facts.without_pod:
+    if not facts.unreached:
         return manual_fixes(action, result, diff=diff)
 
-    # A new policy does not reach a claim whose pod is gone, so such a claim is patched directly.
-    claims = noun_and_names("claim", [claim.name for claim in facts.without_pod])
+    # The policy is set first, or the controller may put the owner references back.
+    claims = noun_and_names("claim", [claim.name for claim in facts.unreached])
     owner_reference = f"the owner reference of the {claims}"
     remove_owners = {"metadata": {"ownerReferences": None}}
-    commands = [patch_command(*claim.parts, remove_owners) for claim in facts.without_pod]
+    commands = [patch_command(*claim.parts, remove_owners) for claim in facts.unreached]
     if facts.policy:  # "whenDeleted" or "whenScaled"; empty if no policy has to change
         retain = {"spec": {"persistentVolumeClaimRetentionPolicy": {facts.policy: "Retain"}}}
         commands.insert(0, patch_command(*name.parts, retain))
@@ -215,7 +215,7 @@ def _retain_claims(facts: ClaimsNotRetained, name: ObjectName) -> tuple[Candidat
         f"{action}, and remove {owner_reference}"
         if facts.policy
         else f"Remove {owner_reference} first",
-        (Row(Label.NOTE, "Retain does not reach a claim whose pod is gone"),),
+        (Row(Label.NOTE, facts.why_unreached),),
         command=join_commands(commands),
         result=result,
         diff=diff if facts.policy else None,

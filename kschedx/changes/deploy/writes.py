@@ -47,7 +47,6 @@ from kschedx.replay.apiserver.errors import RefusedError
 from kschedx.replay.apiserver.write import Write
 from kschedx.replay.simulate.change import Apply, DeleteWorkload, MarkNew, PutNode, RemoveNode
 from kschedx.replay.simulate.controllers.kinds import controller_of
-from kschedx.replay.simulate.controllers.statefulset_claims import follow_deletion_policy
 from kschedx.replay.simulate.effect import BARE_POD
 from kschedx.replay.simulate.events import RESYNC, Disruption
 from kschedx.replay.simulate.kubelet import retry_starts
@@ -242,8 +241,6 @@ class SimulationWriter(Record):
             DeleteWorkload(owner).perform(self.simulation)
             return
 
-        if isinstance(write.old, Workload) and write.old.claim_retention != item.claim_retention:
-            follow_deletion_policy(world, item)
         was_resized = isinstance(write.old, Workload) and write.old.replicas != item.replicas
         # A simulated Job only replaces the pods that it loses, unless it is marked as new.
         if write.old is None or (item.runs_to_completion and was_resized):

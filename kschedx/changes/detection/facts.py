@@ -160,8 +160,10 @@ class ClaimsNotRetained(RiskFacts):
 
     policy: str
     """The field of the policy that would keep some of the claims; empty if it would keep none."""
-    without_pod: Sequence[ObjectName] = ()
-    """The claims that a new policy does not reach, because their pods are gone."""
+    unreached: Sequence[ObjectName] = ()
+    """The claims that a new policy does not reach."""
+    why_unreached: str = ""
+    """A clause on which claims a new policy does not reach; empty if it reaches all."""
 
 
 class LostNamespaces(RiskFacts):

@@ -15,13 +15,14 @@ from kschedx.changes.deploy.manifests.sync import recreated_claims
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.facts import ClaimsNotRetained, ForcedClaim, PrunedClaim
 from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.detection.unread_claims import lost_unread_claims
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import DRAIN, Risk, RiskCode, RiskTopic
 from kschedx.diagnosis.rows.losses import lost_claim_rows
 from kschedx.model.api.meta import Object
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.ownership import Owner, pods_of
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import (
     FORCE_OPTIONS,
@@ -31,9 +32,10 @@ from kschedx.model.snapshot.admission.object_options import ObjectOptions
 from kschedx.model.snapshot.kinds import ROLLED_OUT
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.simulate.controllers.statefulset_claims import (
+    claim_names_of,
     claims_by_ordinal,
     deletes_claims_with_set,
-    owned_claims_without_pod,
+    unreached_claims,
 )
 from kschedx.replay.simulate.effect import BARE_POD
 
@@ -56,6 +58,9 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
 
     deleted = _deleted_objects(PersistentVolumeClaim, before, world.snapshot)
     claims = [claim for claim in deleted if _has_data(claim, before) and claim not in recreated]
+    if unread := list(lost_unread_claims(change, before)):
+        claims += unread
+        before = before.with_objects(unread)
     if claims:
         names = noun_and_names("claim", [key_of(claim) for claim in claims])
         risk = Risk(
@@ -107,11 +112,11 @@ def _causes_of_deletion(
         if is_smaller or deletes_claims_with_set(old):
             endangered += claims_by_ordinal(old, before)
         if is_deleted:
-            endangered += owned_claims_without_pod(old, before)
+            endangered += unreached_claims(old, before)
         lost = [unexplained.pop(key) for key in map(key_of, endangered) if key in unexplained]
         if lost:
             policy = "whenScaled" if is_smaller else "whenDeleted"
-            yield _describe_claims_of_stateful_set(old, lost, policy, before)
+            yield _describe_claims_of_stateful_set(old, lost, policy, before, change)
     for claim in unexplained.values():
         name = ObjectName.of(claim)
         yield RiskOrigin(
@@ -137,7 +142,11 @@ def _describe_recreated_claim(claim: PersistentVolumeClaim, before: Snapshot) ->
 
 
 def _describe_claims_of_stateful_set(
-    item: Workload, claims: Sequence[PersistentVolumeClaim], policy: str, before: Snapshot
+    item: Workload,
+    claims: Sequence[PersistentVolumeClaim],
+    policy: str,
+    before: Snapshot,
+    change: ChangeResult,
 ) -> RiskOrigin:
     """Describe how a StatefulSet loses `claims`.
 
@@ -146,22 +155,46 @@ def _describe_claims_of_stateful_set(
     """
     name = ObjectName.of(item)
     names = join_names([claim.name for claim in claims])
-    # A claim whose pod is gone keeps the StatefulSet as its owner, even under a new policy.
-    owned = owned_claims_without_pod(item, before) if policy == "whenDeleted" else []
-    without_pod = [ObjectName.of(claim) for claim in claims if claim in owned]
-    follows_policy = len(without_pod) < len(claims)
+    unreached: list[PersistentVolumeClaim] = []
+    is_policy_needed = True
     reason = f"its policy {policy} is Delete"
-    if not follows_policy:
-        reason = f"it is still {inflect(len(claims), 'its', 'their')} owner"
+    if policy == "whenDeleted":
+        unreached = [claim for claim in unreached_claims(item, before) if claim in claims]
+        # Under the policy Delete, the set becomes the owner again of the claims of wanted pods.
+        has_wanted_pod = any(claim in claims for claim in claims_by_ordinal(item, before))
+        is_policy_needed = has_wanted_pod and deletes_claims_with_set(item)
+        deletions = (write for write in change.writes if write.name == name and write.new is None)
+        as_deleted = next(
+            (write.old for write in deletions if isinstance(write.old, Workload)), item
+        )
+        if not (has_wanted_pod and deletes_claims_with_set(as_deleted)):
+            reason = f"it is still {inflect(len(claims), 'its', 'their')} owner"
+    facts = ClaimsNotRetained(
+        policy if is_policy_needed else "",
+        [ObjectName.of(claim) for claim in unreached],
+        _why_unreached(item, unreached, before),
+    )
     return RiskOrigin(
         name,
         f"{name} would lose its {inflect(len(claims), 'claim', 'claims')} {names}",
         f"{reason}, and {_data_fate(claims, before)}",
-        # The policy is empty if changing it would keep none of the claims.
-        facts=ClaimsNotRetained(policy if follows_policy else "", without_pod),
+        facts=facts,
         suspects=suspects.fields_at("spec.replicas"),
         amount=len(claims),
     )
+
+
+def _why_unreached(
+    item: Workload, unreached: Sequence[PersistentVolumeClaim], cluster: Snapshot
+) -> str:
+    """Return a clause on why a new policy misses these claims; empty if there are none."""
+    if not unreached:
+        return ""
+    pod_names = (pod.name for pod in pods_of(cluster, item))
+    with_pod = {name for pod in pod_names for name in claim_names_of(item, pod).values()}
+    if with_pod.isdisjoint(claim.name for claim in unreached):
+        return "Retain does not reach a claim whose pod is gone"
+    return "Retain reaches a claim only while its pod and all pods before it are available"
 
 
 def _data_fate(claims: Sequence[PersistentVolumeClaim], cluster: Snapshot) -> str:

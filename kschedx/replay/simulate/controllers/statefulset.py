@@ -29,8 +29,9 @@ from kschedx.replay.simulate.controllers.statefulset_claims import (
     claim_names_of,
     collect_garbage_claims,
     deletes_claims_when_scaled,
-    disown_claims,
     ensure_claims,
+    follow_retention_policy,
+    gets_claims_while_pending,
     make_pod_own_claims,
     with_claims,
 )
@@ -235,12 +236,10 @@ class StatefulSetSync:
         if live.terminal:
             self.world.delete(live.key, why="it has ended")
             return False
-        if self.spec.ordered and (live.terminating or not self.is_available(live)):
-            return False
-        # A pod that was condemned and is wanted again must no longer take its claims with it.
-        if self.deletes_claims:
-            disown_claims(self.world, self.item, live)
-        return True
+        goes_on = not self.spec.ordered or (not live.terminating and self.is_available(live))
+        if self.item.claim_templates and (goes_on or gets_claims_while_pending(live)):
+            follow_retention_policy(self.world, self.item, live)
+        return goes_on
 
     def _create_pod(self, index: int) -> bool:
         """Create the pod at this index with its claims, and return whether the sync may go on."""

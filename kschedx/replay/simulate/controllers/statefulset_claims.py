@@ -10,8 +10,8 @@ Upstream: pkg/controller/statefulset/stateful_set_utils.go getPersistentVolumeCl
 isClaimOwnerUpToDate, updateClaimOwnerRefForSetAndPod; stateful_pod_control.go (v1.30.14 to
 v1.37.2).
 Differences: the garbage collector takes no time, so a new pod never finds a claim that awaits
-collection. Owner references are updated only while `whenScaled` is Delete, and when `whenDeleted`
-changes. The volume of a deleted claim stays bound to it, so no other claim can use the volume.
+collection. The claims of a pod that is scaled down are updated only while `whenScaled` is Delete.
+The volume of a deleted claim stays bound to it, so no other claim can use the volume.
 """
 
 from collections.abc import Iterable, Iterator
@@ -23,7 +23,9 @@ from kschedx.model.api.pod import ClaimVolume, Pod, Volume
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.clock import whole_seconds_between
+from kschedx.model.cluster.ownership import ordinal_of, pods_of
+from kschedx.model.cluster.readiness import ready_since
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.simulation import Unknown
@@ -35,14 +37,14 @@ _POD_KIND: Final = "Pod"
 _STATEFUL_SET_KIND: Final = "StatefulSet"
 
 
-def deletes_claims_when_scaled(item: StatefulSet) -> bool:
+def deletes_claims_when_scaled(item: Workload) -> bool:
     """Whether the StatefulSet deletes the claims of pods that are scaled down."""
-    policy = item.spec.persistent_volume_claim_retention_policy
+    policy = item.claim_retention
     return (
         policy is not None
         and policy.when_scaled == DELETE
         and policy.when_deleted in ("", "Retain", DELETE)
-        and bool(item.spec.volume_claim_templates)
+        and bool(item.claim_templates)
     )
 
 
@@ -95,26 +97,32 @@ def make_pod_own_claims(world: World, item: StatefulSet, live: LivePod) -> None:
     _set_owner_references(world, item, live, (reference,))
 
 
-def disown_claims(world: World, item: StatefulSet, live: LivePod) -> None:
-    """Remove the pod as the owner of its claims, so that they are kept after a scale-up."""
-    owners = (
-        owner
-        for claim in _existing_claims(world, item, live)
-        for owner in claim.metadata.owner_references
-    )
-    if any(owner.kind == _POD_KIND and owner.uid == live.uid for owner in owners):
+def follow_retention_policy(world: World, item: StatefulSet, live: LivePod) -> None:
+    """Give the claims of a wanted pod the owner that `whenDeleted` requires: the set, or none.
+
+    That also takes the claims back from a pod that was scaled down, and is wanted again.
+    """
+    if deletes_claims_with_set(item):
+        _set_owner_references(world, item, live, (reference_to_set(item),))
+    elif any(claim.metadata.owner_references for claim in _existing_claims(world, item, live)):
         _set_owner_references(world, item, live, ())
 
 
-def follow_deletion_policy(world: World, item: Workload) -> None:
-    """Add or remove the workload as the owner of its pods' claims, as `whenDeleted` requires."""
+def gets_claims_while_pending(live: LivePod) -> bool:
+    """Return whether a sync updates the claims of a pod although it then stops at that pod.
+
+    Upstream: createMissingPersistentVolumeClaims, which is called for each Pending pod.
+    """
+    # A simulated pod stays Pending until it is Ready, while a real one is Running before that.
+    return live.pod.status.phase == "Pending" and (not live.node or live.created <= 0)
+
+
+def reference_to_set(item: Workload) -> OwnerReference:
+    """Return the owner reference that a StatefulSet puts on the claims that go with it."""
     version = BY_TYPE[type(item)].api_version
-    reference = OwnerReference(
+    return OwnerReference(
         _STATEFUL_SET_KIND, item.name, item.metadata.uid, version, controller=True
     )
-    owners = (reference,) if deletes_claims_with_set(item) else ()
-    for live in world.store.pods_of(Owner.of(item)):
-        _set_owner_references(world, item, live, owners)
 
 
 def deletes_claims_with_set(item: Workload) -> bool:
@@ -136,22 +144,45 @@ def claims_by_ordinal(item: Workload, cluster: Snapshot) -> Iterator[PersistentV
             yield claim
 
 
-def owned_claims_without_pod(item: Workload, cluster: Snapshot) -> list[PersistentVolumeClaim]:
-    """Return the claims that only a StatefulSet owns, and whose pod is gone, as after a scale-down.
+def unreached_claims(item: Workload, cluster: Snapshot) -> list[PersistentVolumeClaim]:
+    """Return the claims that only a StatefulSet owns, and that a new policy would not reach.
 
-    The controller updates the owners of a claim only through its pod. So these claims are deleted
-    with the StatefulSet even after `whenDeleted` is set to Retain.
+    They are deleted with the StatefulSet even after `whenDeleted` is set to Retain. The controller
+    updates the owners of a claim only through its pod, which may be gone, as after a scale-down.
+    With OrderedReady, it also stops at the first pod that is not available.
     """
-    if not item.claim_templates:
+    if not (isinstance(item, StatefulSet) and item.claim_templates):
         return []
+    reached = {pod.name for pod in _pods_that_sync_reaches(item, cluster)}
     claims = []
     for _, claim in sorted(cluster.in_namespace(PersistentVolumeClaim, item.namespace).items()):
         owners = [(owner.kind, owner.name, owner.uid) for owner in claim.metadata.owner_references]
-        ordinal = claim.name.rpartition("-")[2]
-        pod = cluster.get(Pod, f"{item.namespace}/{item.name}-{ordinal}")
-        if owners == [(_STATEFUL_SET_KIND, item.name, item.metadata.uid)] and pod is None:
+        pod_name = f"{item.name}-{claim.name.rpartition('-')[2]}"
+        is_owned = owners == [(_STATEFUL_SET_KIND, item.name, item.metadata.uid)]
+        if is_owned and pod_name not in reached:
             claims.append(claim)
     return claims
+
+
+def _pods_that_sync_reaches(item: StatefulSet, cluster: Snapshot) -> Iterator[Pod]:
+    """Yield the wanted pods whose claims the next sync of a StatefulSet is certain to update."""
+    numbered = ((ordinal_of(pod), pod) for pod in pods_of(cluster, item))
+    pods = {ordinal - item.first_ordinal: pod for ordinal, pod in numbered if ordinal is not None}
+    for position, index in enumerate(sorted(index for index in pods if 0 <= index < item.replicas)):
+        follows_gap = index != position
+        if item.creates_pods_in_order and (
+            follows_gap or not _is_available(pods[index], item, cluster)
+        ):
+            return
+        yield pods[index]
+
+
+def _is_available(pod: Pod, item: StatefulSet, cluster: Snapshot) -> bool:
+    """Return whether a pod is known to have been Ready for the workload's minReadySeconds."""
+    since = ready_since(pod)
+    if since is None or pod.metadata.deletion_timestamp:
+        return False
+    return (whole_seconds_between(since, cluster.taken_at) or 0) >= item.min_ready_seconds
 
 
 def claims_deleted_with(item: Object, cluster: Snapshot) -> Iterable[PersistentVolumeClaim]:
@@ -159,8 +190,7 @@ def claims_deleted_with(item: Object, cluster: Snapshot) -> Iterable[PersistentV
     if not isinstance(item, Workload):
         return ()
     claims = list(claims_by_ordinal(item, cluster)) if deletes_claims_with_set(item) else []
-    without_pod = owned_claims_without_pod(item, cluster)
-    return claims + [claim for claim in without_pod if claim not in claims]
+    return claims + [claim for claim in unreached_claims(item, cluster) if claim not in claims]
 
 
 def _existing_claims(
