@@ -39,7 +39,6 @@ from kschedx.findings.rules import NOT_CHECKED, RULE_OF_TOPIC, is_error, outcome
 from kschedx.findings.settings import CheckSettings
 from kschedx.model.api.node import Node
 from kschedx.model.api.optional import QUEUE_LABEL
-from kschedx.model.cluster.missing_facts import assumed_no_quota
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.files.manifests import Manifests
 from kschedx.model.snapshot.snapshot import Snapshot, Source
@@ -103,7 +102,6 @@ def check(  # noqa: PLR0913
         *notes_on_unseen_deletions(change, snapshot),
         *dry_run_notes(list(plan.sync.writes.values()), snapshot, deletes=bool(plan.pruned)),
         *(() if reported else unasked_policy_notes(plan.writes, snapshot)),
-        *(() if failing or not applied.targets else assumed_no_quota(snapshot)),
         *notes_on_additions(additions),
     )
     return CheckReport(

@@ -330,6 +330,9 @@ def simulate_together(
     control_plane = control_plane_of(setup, snapshot)
     cluster = control_plane.initial_state(snapshot).cluster
     reports = [simulate_upgrade(snapshot, [item], setup, options, control_plane) for item in items]
+    # A doubt about the whole change is in every report, and is shown once.
+    doubt_rows = (row for row in reports[0].rows if row.label is Label.UNSURE)
+    common_rows += tuple(row for row in doubt_rows if all(row in other.rows for other in reports))
     rollouts = []
     for item, report in zip(items, reports, strict=True):
         summary = _summarize_rollout(item, report, cluster, setup)
@@ -350,7 +353,9 @@ def simulate_together(
         version_assumed=setup.version_assumed,
         rollouts=tuple(rollouts),
         together=True,
-        rows=in_label_order((*common_rows, *assumption_rows)),
+        rows=in_label_order(
+            dict.fromkeys((*common_rows, *assumption_rows, *combined.check_rows()))
+        ),
         assumptions=tuple(text for text in reports[0].assumptions if text in common_assumptions),
     )
 

@@ -3,7 +3,7 @@
 apiVersion: v1
 kind: List
 metadata:
-  annotations: {kschedx.io/taken-at: '2026-12-20T10:00:00Z', kschedx.io/complete: 'true', kschedx.io/asked: 'AdmissionCheck,ClusterQueue,Cohort,KueueWorkload,LocalQueue,ResourceFlavor,WorkloadPriorityClass',
+  annotations: {kschedx.io/taken-at: '2026-12-20T10:00:00Z', kschedx.io/complete: 'true', kschedx.io/asked: 'CronJob,HorizontalPodAutoscaler,AdmissionCheck,ClusterQueue,Cohort,KueueWorkload,LocalQueue,ResourceFlavor,WorkloadPriorityClass',
     kschedx.io/kubernetes-version: v1.35.4}
 items:
 - apiVersion: v1

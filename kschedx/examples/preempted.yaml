@@ -3,7 +3,7 @@
 apiVersion: v1
 kind: List
 metadata:
-  annotations: {kschedx.io/taken-at: '2026-03-01T12:10:00Z', kschedx.io/complete: 'true', kschedx.io/kubernetes-version: v1.35.4}
+  annotations: {kschedx.io/taken-at: '2026-03-01T12:10:00Z', kschedx.io/complete: 'true', kschedx.io/asked: 'CronJob,HorizontalPodAutoscaler', kschedx.io/kubernetes-version: v1.35.4}
 items:
 - {apiVersion: v1, kind: Namespace, metadata: {name: shop}}
 - {apiVersion: v1, kind: Namespace, metadata: {name: batch}}

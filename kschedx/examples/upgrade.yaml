@@ -386,3 +386,10 @@ metadata:
   uid: batch
   creationTimestamp: '2026-01-01T00:00:00Z'
 
+---
+# The cluster has no other objects. This comes last, as objects after it would count as saved.
+apiVersion: v1
+kind: List
+metadata:
+  annotations: {kschedx.io/complete: 'true'}
+items: []

@@ -35,4 +35,4 @@ def test_fix_for_a_new_workload_replaces_no_pod(tmp_path):
 def test_pass_says_that_it_has_seen_no_quota(complete, quotas, says, tmp_path):
     said = answer(tmp_path, "check", [*NODES, *web(), *quotas], complete=complete)
 
-    assert (said.code, "has no ResourceQuota" in words(said)) == (0, says)
+    assert (said.code, "a ResourceQuota" in words(said)) == (0, says)

@@ -253,7 +253,7 @@ def test_a_manifest_of_a_new_workload_has_no_rollout(
 
 
 def test_rollout_of_a_custom_resource_is_not_checked() -> None:
-    question = ("simulate-upgrade", "rollout/shop/web", "-f", "example:upgrade")
+    question = ("simulate-upgrade", "rollout/shop/web", "-f", "example:pending")
 
     report = json.loads(ask(*question, "-o", "json").out)
 

@@ -283,7 +283,10 @@ class NextRuns(Record, dict=True):
 
     @cached_property
     def _needs_more_room(self) -> bool:
-        """Whether the change adds long-running pods, or may make them larger or move them.
+        return any(self._growing_workloads())
+
+    def _growing_workloads(self) -> Iterator[ObjectName]:
+        """Yield the workloads that get more long-running pods, or may get larger or other ones.
 
         A restart or a new image may move pods too. That does not count, as pods move every day
         anyway.
@@ -292,8 +295,18 @@ class NextRuns(Record, dict=True):
             if target.change == SAME or runs_to_completion(target.item):
                 continue
             if target.change != CHANGED or not changes_only_images(target):
-                return True
-        return False
+                yield target.shown_name
+
+    def takers_of_room(self) -> Iterator[ObjectName]:
+        """Yield the workloads and the nodes whose change may take the room of any next run."""
+        yield from self._growing_workloads()
+        for name in sorted(self._changed_keys(Node)):
+            old = self.before.get(Node, name)
+            new = self.world.snapshot.get(Node, name)
+            if old is None:
+                continue
+            if new is None or not _offers_no_less(new, old):
+                yield ObjectName.of(old)
 
     def _changed_keys(self, kind: type[Object]) -> list[str]:
         return self.before.changed_keys(kind, self.world.snapshot)
@@ -301,6 +314,13 @@ class NextRuns(Record, dict=True):
     @cached_property
     def _world_before_change(self) -> World:
         return World(self.plane, self.before, self.world.timing)
+
+
+def _offers_no_less(new: Node, old: Node) -> bool:
+    """Return whether a node keeps its labels, and gets no cordon and no taint."""
+    is_cordoned = new.spec.unschedulable and not old.spec.unschedulable
+    keeps_labels = old.labels.items() <= new.labels.items()
+    return keeps_labels and not is_cordoned and set(new.spec.taints) <= set(old.spec.taints)
 
 
 def _sets_history_limit(write: Write) -> bool:

@@ -115,7 +115,10 @@ def preemption_rows(outcome: Outcome, naming: Naming) -> Iterator[Row]:
 def unread_budgets_doubt(world: World) -> Doubt:
     """Return the doubt that no PodDisruptionBudgets were read, with advice on how to get them."""
     message = "no PodDisruptionBudgets were read: if there is none, add --complete"
-    rows = how_to_save_rows(world.snapshot, PodDisruptionBudget.kind_name)
+    as_read = world.snapshot.as_read or world.snapshot
+    if PodDisruptionBudget.kind_name in as_read.unread:
+        message = "no PodDisruptionBudgets were read, as they could not be listed"
+    rows = how_to_save_rows(as_read, PodDisruptionBudget.kind_name)
     return Doubt(message, rows=rows, code=DoubtCode.NOT_READ)
 
 

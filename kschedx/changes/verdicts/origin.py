@@ -32,6 +32,11 @@ It starts if the change touches a field that the input does not show.
 """
 ABOUT_MISSING_INPUT: Final = "input"
 """The value of `RiskOrigin.about` for new pods that depend on a fact which the input lacks."""
+ABOUT_UNREAD: Final = "unread "
+"""The start of `RiskOrigin.about` for a risk that objects of a kind would show, had they been read.
+
+The name of the kind follows.
+"""
 
 
 class SuspectField(Record):

@@ -45,15 +45,6 @@ def describe_unseen_pods(snapshot: Snapshot) -> str:
     return "the input has the pods of only some namespaces" if as_read.lacks_pods else ""
 
 
-def assumed_no_quota(snapshot: Snapshot) -> Iterator[str]:
-    """Yield a caveat if the input has no ResourceQuotas, and it is unknown whether any exist.
-
-    Quotas that could not be read are not meant here: `missing_fact` reports those.
-    """
-    if not (snapshot.read(ResourceQuota) or ResourceQuota.kind_name in snapshot.unread):
-        yield "the input has no ResourceQuota, so the check assumes that the cluster has none"
-
-
 def missing_fact(pod: Pod, source: Object, snapshot: Snapshot) -> MissingFact | None:
     """Return why a new pod may fail although it runs in a simulation; None if nothing is missing.
 
@@ -101,6 +92,9 @@ def _kinds_lacking_for_update(
     if dropped_requests and not snapshot.read(ResourceQuota):
         yield ResourceQuota, f"and one may require a {dropped_requests[0]} request"
 
+    if not snapshot.read(VerticalPodAutoscaler) and _passes_vertical_autoscaler(pod, snapshot):
+        yield VerticalPodAutoscaler, "and one may resize its pods"
+
     quotas = snapshot.in_namespace(ResourceQuota, pod.namespace).values()
     if snapshot.read(ReplicaSet):
         return
@@ -130,8 +124,13 @@ def _kinds_affecting_admission(
     # `account` is the name of the pod's ServiceAccount, or None if the input does not show it.
     if account and not _has_account(account, source, snapshot):
         yield ServiceAccount, f"{account} may not exist"
-    if any(name.endswith(VPA_WEBHOOK) for name, _ in mutators_of(pod, snapshot)):
+    if _passes_vertical_autoscaler(pod, snapshot):
         yield VerticalPodAutoscaler, "one may resize its pods"
+
+
+def _passes_vertical_autoscaler(pod: Pod, snapshot: Snapshot) -> bool:
+    """Return whether the webhook of the vertical autoscaler sees the creation of a pod."""
+    return any(name.endswith(VPA_WEBHOOK) for name, _ in mutators_of(pod, snapshot))
 
 
 def _has_account(name: str, source: Object, snapshot: Snapshot) -> bool:

@@ -138,7 +138,6 @@ def test_no_message_quotes_a_value(script):
         ("echo $(k get po -o jsonpath={.metadata.name})", "this JSONPath"),
         ("echo $(k get po db-0 -o jsonpath={.metadata.labels.no})", "lacks the label"),
         ("echo $(k get secret -o name)", "does not hold"),
-        ("echo $(k get cronjobs -o name)", "not all read"),
         ("echo $(k get po -o name --sort-by=a)", "--sort-by"),
         ("echo $(k get po -o name 2>&1)", "redirected"),
         ("echo $(k delete po db-0)", "only get"),
@@ -190,3 +189,10 @@ def test_refusal_lists_every_line_with_a_hint():
 )
 def test_expansion_is_bounded(script, limit):
     assert limit in refusal(script).message
+
+
+def test_a_query_for_a_kind_that_was_not_read_ends_the_script():
+    code, out, err = ask("try", "-f", "example:pending", "echo $(kubectl get cronjobs -o name)")
+
+    assert (code, out) == (2, "")
+    assert "not all read" in err

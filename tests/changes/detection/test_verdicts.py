@@ -1,6 +1,7 @@
 """The verdicts, risks and exit codes of changes that are easy to get wrong."""
 
 import json
+from importlib.resources import files
 
 import pytest
 
@@ -28,19 +29,21 @@ def test_a_change_has_its_verdict_and_its_risks(case):
 
 
 @pytest.mark.parametrize("case", [name for name, each in CHANGES.items() if each.error])
-def test_a_refused_script_that_changes_nothing_is_an_error(case):
+def test_a_refused_script_that_changes_nothing_has_a_report_and_an_error(case):
     said = CHANGES[case].answer()
 
     assert said.code == 3
     assert CHANGES[case].error in said.err
-    assert said.out.startswith("Refused: ") is ("the API server refuses" in said.err)
+    assert said.out.startswith("Refused: ")
 
 
 @pytest.mark.parametrize("fail_on", ["not-checked", "risk"])
-def test_a_drain_keeps_its_doubt_before_an_uncordon(fail_on):
+def test_a_drain_keeps_its_doubt_before_an_uncordon(fail_on, tmp_path):
     script = "kubectl drain worker-1 && kubectl uncordon worker-1"
+    example = (files("kschedx") / "examples" / "upgrade.yaml").read_text()
+    (dump := tmp_path / "dump.yaml").write_text(example.replace("complete: 'true'", "complete: ''"))
 
-    said = ask("try", "-f", "example:upgrade", "--fail-on", fail_on, script)
+    said = ask("try", "-f", str(dump), "--fail-on", fail_on, script)
 
     assert said.code == 1
     assert "no PodDisruptionBudgets were read" in Screen.of(said.out).rows["Unsure"]

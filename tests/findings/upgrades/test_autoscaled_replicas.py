@@ -291,7 +291,7 @@ def test_a_snapshot_without_autoscalers_says_so(shop, capsys):
     Path("new.yaml").write_text(web(2))
 
     assert run(["check", "new.yaml", "-f", "cluster"]) == 0
-    assert "HorizontalPodAutoscalers were not read" in capsys.readouterr().out
+    assert "a HorizontalPodAutoscaler may undo the scaling" in capsys.readouterr().out
 
 
 def test_a_redacted_snapshot_still_shows_the_drop(shop, capsys):

@@ -20,7 +20,6 @@ from kschedx.changes.deploy.manifests.targets import find_targets
 from kschedx.changes.deploy.reloads import reload_note
 from kschedx.changes.deploy.target import SAME, Target
 from kschedx.model.api.core import Namespace
-from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import LimitRange, ResourceQuota
@@ -28,9 +27,9 @@ from kschedx.model.api.storage import StorageClass
 from kschedx.model.api.workloads.kruise import IN_PLACE
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.revision import ControllerRevision
-from kschedx.model.api.workloads.workload import Scalable, Workload
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.clock import Calendar
-from kschedx.model.cluster.ownership import Owner, owner_of, replicas_of
+from kschedx.model.cluster.ownership import Owner, owner_of
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import (
     UNKNOWN_TOOL,
@@ -257,26 +256,11 @@ class ApplyPlan(Record, dict=True):
         """
         base = self.sync.last_applied
         notes = (*self.manifests.written.warnings, *base.warnings, *self._note_on_new_namespaces())
-        notes += tuple(self._note_on_unread_scalers())
         if not self.resource_changes:
             return notes
         from kschedx.changes.deploy.operated.resource_change import coverage_notes
 
         return (*notes, *coverage_notes(self.resource_changes, failing))
-
-    def _note_on_unread_scalers(self) -> Iterator[str]:
-        """Yield a note if workloads are scaled down, and their autoscalers may be missing."""
-        names = []
-        for target in self.targets:
-            if not isinstance(target.before, Scalable) or target.scaling is not None:
-                continue  # it is new, cannot be scaled, or has a known autoscaler
-            if 0 < replicas_of(target.item) < target.before.replicas:
-                names.append(str(target.shown_name))
-        if names and not self.before.read(HorizontalPodAutoscaler):
-            yield (
-                "HorizontalPodAutoscalers were not read, so none is assumed to scale "
-                f"{join_names(names)} up again"
-            )
 
     @cached_property
     def _missing_namespaces(self) -> set[str]:

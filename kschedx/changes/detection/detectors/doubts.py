@@ -142,7 +142,8 @@ def _simulation_doubts(change: ChangeResult) -> Iterator[Doubt]:
     """Yield a doubt if the simulation did not end, left a pod undecided, or lacked some pods."""
     world = change.world
     # A rollout or a drain has a summary, and reports its own doubts.
-    is_other_change = not change.summaries and world.snapshot is not world.initial.snapshot
+    has_changed = world.snapshot is not world.initial.snapshot or bool(world.subjects)
+    is_other_change = has_changed and not change.summaries
     if not world.settled:
         yield ENDLESS_SUMMARY.as_doubt
     # `not_checked` has the pods for which the simulation could not decide.
@@ -218,11 +219,8 @@ def _effect_doubts(change: ChangeResult) -> Iterator[Doubt]:
 
     if world.snapshot.read(PodDisruptionBudget):
         return
-    are_budgets_forbidden = PodDisruptionBudget.kind_name in world.snapshot.unread
     # A workload that loses all its Ready pods has an outage, whatever its budget says.
-    partial_dips = (effect for effect in change.effects if effect.dips and not effect.goes_down)
-    # A bystander loses pods to a change that is not about it.
-    if any(effect.is_bystander or are_budgets_forbidden for effect in partial_dips):
+    if any(effect.dips and not effect.goes_down for effect in change.effects):
         # After a failure of nodes, budgets decide whether a lasting loss counts as surviving.
         is_about_outcome = is_node_failure and bool(harmed_effects(change.effects))
         yield replace(unread_budgets_doubt(world), is_about_outcome=is_about_outcome)

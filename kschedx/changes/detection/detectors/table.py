@@ -10,6 +10,7 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.changes.detection.detectors import (
+    assumed_gates,
     availability,
     blocks_drain,
     data_loss,
@@ -27,12 +28,14 @@ from kschedx.changes.detection.detectors import (
     stuck,
     traffic,
     undone,
+    unread,
 )
 from kschedx.changes.detection.orders import with_targets_and_commands
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult, Detector
 from kschedx.changes.verdicts.origin import (
     ABOUT_MISSING_INPUT,
     ABOUT_ROLLOUT,
+    ABOUT_UNREAD,
     NEXT_ROLLOUT,
     POSSIBLE_ROLLOUT,
 )
@@ -58,6 +61,8 @@ DETECTORS: Final[Sequence[Detector]] = (
     side_effects.detect,  # something else happens that is probably not meant
     node_loss.detect,  # the pods of a lost node would fit nowhere else
     possible_rollouts.detect,  # a field that the input lacks may start a harmful rollout
+    unread.detect,  # objects of a kind that was not read may show a risk
+    assumed_gates.detect,  # a feature gate that is assumed to be off may be on
 )
 """All detectors. If two report the same code for the same workload, the earlier risk is kept."""
 
@@ -72,7 +77,8 @@ def find_issues(change: ChangeResult) -> list[Issue]:
     issues = [issue for detect in DETECTORS for issue in detect(change)]
     issues = list(namespaces.mark_namespace_deletions(issues, change))
     # `issues_of_parts` has the issues of what was simulated separately, such as Helm hooks.
-    return list(_without_consequences([*issues, *change.issues_of_parts]))
+    issues = list(_without_consequences([*issues, *change.issues_of_parts]))
+    return list(_without_idle_doubts(issues))
 
 
 def assess_one_order(run: Simulated, options: AssessmentOptions) -> ChangeResult:
@@ -116,6 +122,21 @@ def _without_consequences(issues: Sequence[Issue]) -> Iterator[Issue]:
             already_reported = losing_pods
         if not any(name in already_reported for name in issue.objects):
             yield issue
+
+
+def _without_idle_doubts(issues: Sequence[Issue]) -> Iterator[Issue]:
+    """Yield the issues, except the doubts about unread kinds for objects that may fail anyway."""
+    failing = {name for issue in issues if _keeps_from_completing(issue) for name in issue.objects}
+    for issue in issues:
+        if failing.isdisjoint(issue.objects) or not _subject_of(issue).startswith(ABOUT_UNREAD):
+            yield issue
+
+
+def _keeps_from_completing(issue: Issue) -> bool:
+    """Return whether an issue says that a change fails or may fail, apart from unread kinds."""
+    if isinstance(issue, Doubt):
+        return issue.is_about_outcome and not _subject_of(issue).startswith(ABOUT_UNREAD)
+    return issue.code in (RiskCode.REFUSED, RiskCode.STUCK)
 
 
 def _subject_of(issue: Issue) -> str:

@@ -68,6 +68,10 @@ class AdvancedStatefulSet(StatefulSet, frozen=True, kw_only=True):
         return self.rolling_update.min_ready_seconds
 
     @property
+    def stops_at_once_with_gate(self) -> int:
+        return 0  # OpenKruise's own controller follows maxUnavailable without a gate
+
+    @property
     def paused(self) -> bool:
         return self.rolling_update.paused
 

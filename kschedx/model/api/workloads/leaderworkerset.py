@@ -236,6 +236,10 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
         return RolloutLimits(min(surge, groups), unavailable)
 
     @property
+    def stops_at_once_with_gate(self) -> int:
+        return min(self.limits.max_unavailable, self.replicas)
+
+    @property
     def partition(self) -> int:
         """The number of groups, from the lowest up, that keep the old revision."""
         return self.spec.rollout_strategy.rolling_update_configuration.partition

@@ -52,6 +52,14 @@ class Rollable(Templated, frozen=True, kw_only=True):
         return False
 
     @property
+    def stops_at_once_with_gate(self) -> int:
+        """How many replicas a rollout stops at once with the gate MaxUnavailableStatefulSet.
+
+        It is 0 if the rollout does not depend on that feature gate.
+        """
+        return 0
+
+    @property
     def min_ready_seconds(self) -> int:
         """The time that a pod must be Ready before it counts as available."""
         return self._read("spec", "min_ready_seconds", 0)

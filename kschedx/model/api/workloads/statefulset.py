@@ -140,6 +140,12 @@ class StatefulSet(Scalable, Rollable, frozen=True, kw_only=True):
         return max(scaled_value(value, pods, default=1, round_up=False), 1)
 
     @property
+    def stops_at_once_with_gate(self) -> int:
+        if self.recreates or not self.replaces_pods:
+            return 0
+        return min(self.max_unavailable_of(self.replicas), max(self.replicas - self.partition, 0))
+
+    @property
     def has_simple_rollout(self) -> bool:
         """Whether a capacity check can stand in for a simulation of the rollout."""
         is_rolling = self.spec.update_strategy.type in ("", ROLLING_UPDATE)

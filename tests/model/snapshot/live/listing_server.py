@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 from urllib.parse import parse_qsl, unquote
 
+from kschedx.model.snapshot.kinds import kind_of
 from kschedx.model.snapshot.live.client import HttpResponse
 
 Raw = dict[str, Any]
@@ -15,6 +16,8 @@ LIST = re.compile(r"/apis?/(?:([^/]+)/)?v\w+/(?:namespaces/([^/]+)/)?(\w+)")
 
 
 def plural_of(item: Raw) -> str:
+    if kind := kind_of(item.get("apiVersion", ""), item["kind"]):
+        return kind.plural
     return item["kind"].lower() + ("es" if item["kind"].endswith("s") else "s")
 
 
@@ -32,9 +35,18 @@ class ListingServer:
     shown = "context test"
 
     def __init__(
-        self, items: Sequence[Raw], forbidden: Collection[str] = (), *, aggregated: bool = True
+        self,
+        items: Sequence[Raw],
+        forbidden: Collection[str] = (),
+        *,
+        aggregated: bool = True,
+        failures: Mapping[tuple[str, str], int] | None = None,
     ) -> None:
-        """`forbidden` has plurals. Without `aggregated`, discovery names only the groups."""
+        """`forbidden` has plurals. Without `aggregated`, discovery names only the groups.
+
+        `failures` has the status of each list that fails, by its group and plural.
+        """
+        self._failures = failures or {}
         self._items, self._forbidden, self._aggregated = items, forbidden, aggregated
         self.asked: list[str] = []
 
@@ -47,6 +59,8 @@ class ListingServer:
         (group, namespace, plural), stated = found.groups(""), dict(parse_qsl(query))
         if plural in self._forbidden:
             return HttpResponse(403, {}, b"{}")
+        if status := self._failures.get((group, plural)):
+            return HttpResponse(status, {"retry-after": "0"}, b"{}")
         items = [
             item
             for item in self._items
@@ -55,12 +69,16 @@ class ListingServer:
             and matches(item, stated.get("fieldSelector", ""))
         ]
         start = int(stated.get("continue", 0))
-        end = len(items) if "resourceVersion" in stated else start + int(stated["limit"])
+        is_paged = "limit" in stated and "resourceVersion" not in stated
+        end = start + int(stated["limit"]) if is_paged else len(items)
         page = {
             "metadata": {"continue": (str(end) if end < len(items) else "")},
             "items": items[start:end],
         }
         return HttpResponse(200, {}, json.dumps(page).encode())
+
+    def close(self) -> None:
+        """There is no connection to close."""
 
     def _discovery(self) -> Raw:
         groups: dict[str, Raw] = {"apps": {}}
@@ -75,8 +93,16 @@ class ListingServer:
             return {
                 "groups": [{"name": group, "versions": [{"version": "v1"}]} for group in groups]
             }
+        served = dict(item["apiVersion"].partition("/")[::2] for item in self._items)
         versions = (
-            (name, {"version": "v1", "resources": [*kinds.values()], "freshness": "Current"})
+            (
+                name,
+                {
+                    "version": served.get(name, "v1"),
+                    "resources": [*kinds.values()],
+                    "freshness": "Current",
+                },
+            )
             for name, kinds in groups.items()
         )
         return {

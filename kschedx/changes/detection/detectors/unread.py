@@ -1,0 +1,337 @@
+"""Raises a doubt if a kind that was not read could hide a risk of the change.
+
+A simulation runs as if the objects that it lacks did not exist. So `kubectl scale` seems to last if
+the HorizontalPodAutoscalers were not read. Each function in `_NEEDS` says which kinds the verdict
+on a part of the change rests on, and `detect` doubts those that were not read.
+
+A kind is "unreadable" if its list was forbidden or has failed. It is "absent" if a file that is not
+known to be complete has no object of it. Most files lack most kinds, so these count only where the
+change itself brings something new, such as more pods. A pod that is like a running one is taken to
+be admitted again.
+"""
+
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import islice
+from typing import Final, NamedTuple
+
+from kschedx.base.record import replace
+from kschedx.base.words import inflect, join_names
+from kschedx.changes.deploy.kind_roles import KindRole, role_of
+from kschedx.changes.deploy.target import CHANGED, NEW, SAME, SCALED, Target
+from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.scenarios.missing_input import SAVE_ALL_PODS, how_to_save_rows
+from kschedx.changes.verdicts.origin import ABOUT_UNREAD, RiskOrigin
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode
+from kschedx.diagnosis.rows.row import Row
+from kschedx.model.api.core import Namespace, Service, ServiceAccount
+from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
+from kschedx.model.api.meta import Object
+from kschedx.model.api.optional import RESOURCE_CLAIM
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.policy import LimitRange, PodDisruptionBudget, ResourceQuota
+from kschedx.model.api.scheduling import PriorityClass, RuntimeClass
+from kschedx.model.api.selectors import may_match
+from kschedx.model.api.storage import PersistentVolumeClaim
+from kschedx.model.api.webhooks import MutatingWebhookConfiguration, ValidatingWebhookConfiguration
+from kschedx.model.api.workloads.job import CronJob
+from kschedx.model.api.workloads.replicaset import ReplicaSet
+from kschedx.model.api.workloads.workload import Scalable, Workload
+from kschedx.model.cluster.mutations.mutation import containers_of
+from kschedx.model.cluster.ownership import (
+    controller_chain,
+    pods_in_namespace,
+    replica_sets_of,
+    replicas_of,
+    templates_of,
+)
+from kschedx.model.cluster.references import ObjectIdentity, ObjectName
+from kschedx.model.cluster.scalers import scaler_of
+from kschedx.model.snapshot.admission.pod_security import traits_of
+from kschedx.model.snapshot.custom_resources import value_at
+from kschedx.model.snapshot.kinds import (
+    BY_NAME,
+    BY_TYPE,
+    WORKLOADS,
+    WORKLOADS_BY_NAME,
+)
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.apiserver.write import Write
+from kschedx.replay.simulate.controllers.statefulset_claims import deletes_claims_with_set
+
+_REFUSES_PODS: Final = "a {kind} may refuse the pods of {name}"
+_GOES_ALONG: Final = "a {kind} may be deleted with {name}"
+
+
+class _Need(NamedTuple):
+    """A kind whose objects may show that the change of `subject` does harm."""
+
+    subject: ObjectName
+    kind: type[Object]
+    effect: str
+    """A clause on the harm, in which "{kind}" stands for the kind and "{name}" for the subject."""
+    if_absent: bool = True
+    """Whether it is a doubt if the kind is absent from a file."""
+    if_unreadable: bool = True
+    """Whether it is a doubt if the kind is unreadable. If not, the simulation reports that."""
+    is_about_outcome: bool = False
+
+
+def detect(change: ChangeResult) -> Iterator[Doubt]:
+    """Yield a doubt for each changed object and each effect that unread kinds may have on it."""
+    as_read = change.before.as_read or change.before
+    # The cluster of `check --no-cluster` is invented, and has only what the manifests have.
+    if as_read.assumed_nodes or (as_read.complete and not (as_read.unread or as_read.not_asked)):
+        return
+    unmet = [need for needs_of in _NEEDS for need in needs_of(change) if _is_unmet(need, as_read)]
+    groups: dict[tuple[ObjectName, str, bool], list[_Need]] = {}
+    for need in unmet:
+        is_unreadable = need.kind.kind_name in as_read.unread
+        groups.setdefault((need.subject, need.effect, is_unreadable), []).append(need)
+    rows = _rows_on_input(unmet, as_read) if unmet else ()
+    for (subject, effect, is_unreadable), needs in groups.items():
+        kinds = _kind_names(needs)
+        headline = effect.format(kind=join_names(kinds, "or"), name=subject)
+        these = inflect(len(kinds), "that kind", "these kinds")
+        why = f"{these} could not be listed" if is_unreadable else f"the input lacks {these}"
+        origin = RiskOrigin(subject, headline, why, rows, about=ABOUT_UNREAD + kinds[0])
+        yield Doubt.of(origin, DoubtCode.NOT_READ, is_about_outcome=needs[0].is_about_outcome)
+
+
+def _is_unmet(need: _Need, as_read: Snapshot) -> bool:
+    """Return whether objects of the needed kind may exist although the input has none."""
+    namespace = need.subject.namespace
+    namespaces = as_read.all(Namespace)
+    is_in_new_namespace = namespace and namespaces and namespace not in namespaces
+    if is_in_new_namespace and BY_NAME[need.kind.kind_name].namespaced:
+        return False
+    if need.kind.kind_name in as_read.unread:
+        return need.if_unreadable
+    return need.if_absent and not as_read.read(need.kind)
+
+
+def _kind_names(needs: Iterable[_Need]) -> list[str]:
+    return list(dict.fromkeys(need.kind.kind_name for need in needs))
+
+
+def _rows_on_input(needs: Sequence[_Need], as_read: Snapshot) -> tuple[Row, ...]:
+    """Return the advice that settles all the doubts, so that an answer shows it only once."""
+    kinds = _kind_names(needs)
+    if Pod.kind_name in kinds:
+        return (SAVE_ALL_PODS,)
+    rows = how_to_save_rows(as_read, *kinds)
+    if as_read.complete or not as_read.unread.isdisjoint(kinds):
+        return rows
+    return tuple(
+        replace(row, text=f"{row.text}. If there are none, add --complete") for row in rows
+    )
+
+
+def _changing_writes(change: ChangeResult) -> Iterator[Write]:
+    """Yield the accepted writes and deletions, except those that are known to change nothing."""
+    for write in change.writes:
+        if not write.refusals and (write.old is None or write.has_relevant_change):
+            yield write
+
+
+def _needs_of_new_pods(change: ChangeResult) -> Iterator[_Need]:
+    """Yield the kinds that may refuse the pods of a written workload."""
+    for target in change.targets:
+        name = target.shown_name
+        if target.change == SAME or target.refused or not replicas_of(target.item):
+            continue
+        for kind in _kinds_that_limit_what_is_new(target, change):
+            # `missing_fact` reports these kinds for any new pod if they are unreadable.
+            yield _Need(name, kind, _REFUSES_PODS, if_unreadable=False, is_about_outcome=True)
+        for kind in (ValidatingWebhookConfiguration, MutatingWebhookConfiguration):
+            yield _Need(name, kind, _REFUSES_PODS, if_absent=False, is_about_outcome=True)
+        if target.template.spec.resource_claims:
+            effect = "a {kind} may hold the devices that {name} needs"
+            yield _Need(name, RESOURCE_CLAIM.value, effect, if_absent=False, is_about_outcome=True)
+
+
+def _kinds_that_limit_what_is_new(target: Target, change: ChangeResult) -> Iterator[type[Object]]:
+    """Yield the kinds that may refuse a workload's new pods although they admit its old ones."""
+    old = target.before
+    new = target.item
+    if old is None or target.change == NEW:
+        yield from (ResourceQuota, LimitRange, Namespace)
+        return
+    has_other_resources = _resources_of(old) != _resources_of(new)
+    # Any other rollout goes on under a full quota, because it may stop an old pod first.
+    surges = target.change == CHANGED and target.rollable and target.rollable.needs_spare_capacity
+    if has_other_resources or surges or replicas_of(new) > replicas_of(old):
+        yield ResourceQuota
+    if has_other_resources:
+        yield LimitRange
+    old_traits = traits_of(old, change.before) or frozenset()
+    if (traits_of(new, change.world.snapshot) or frozenset()) - old_traits:
+        yield Namespace  # its labels set the level of Pod Security
+
+
+def _resources_of(item: Object) -> list[object]:
+    """Return the requests and limits of a workload's pods and containers."""
+    specs = [template.spec for template in templates_of(item)]
+    containers = (container for spec in specs for container in containers_of(spec))
+    return [*(spec.resources for spec in specs), *(container.resources for container in containers)]
+
+
+def _needs_of_replicas(change: ChangeResult) -> Iterator[_Need]:
+    """Yield the kinds that may take a number of replicas back, or not get along with it."""
+    for target in change.targets:
+        name = target.shown_name
+        old = target.before
+        new = target.item
+        if not isinstance(new, Scalable) or not new.replicas or target.refused:
+            continue
+        if old is None or new.replicas < replicas_of(old):
+            yield _Need(
+                name, PodDisruptionBudget, "a {kind} may allow no eviction of the pods of {name}"
+            )
+        has_scaler = target.scaling or scaler_of(ObjectIdentity.of(new), change.world.snapshot)
+        if old is not None and new.replicas != replicas_of(old) and not has_scaler:
+            yield _Need(name, HorizontalPodAutoscaler, "a {kind} may undo the scaling of {name}")
+
+
+def _needs_of_written_objects(change: ChangeResult) -> Iterator[_Need]:
+    """Yield the kinds that may refuse a write, or have the object that it replaces."""
+    for write in _changing_writes(change):
+        name = write.name
+        if write.is_deletion or isinstance(write.new, Workload):
+            continue
+        is_claim = isinstance(write.new, PersistentVolumeClaim)
+        is_created = write.old is None and write.before is None and write.after is not None
+        if name.namespace and (is_created or (is_claim and write.changes_spec)):
+            # A quota can count any kind, but that is rare for other kinds than these.
+            is_usual = is_claim or isinstance(write.new, Pod)
+            yield _Need(
+                name, ResourceQuota, "a {kind} may refuse {name}", is_usual, is_about_outcome=True
+            )
+        if name.kind == Service.kind_name:
+            if _may_redirect_service(write):
+                yield _Need(name, Service, "{name} may lose its endpoints")
+        elif write.new is not None and write.old is None and name.kind in BY_NAME:
+            yield _Need(
+                name, type(write.new), "{name} may exist already, with other values", is_claim
+            )
+
+
+def _may_redirect_service(write: Write) -> bool:
+    """Return whether a write of a Service sets the fields that choose its endpoints."""
+    if write.before is not None:  # the earlier manifest shows what changes
+        paths = (change.path for change in write.changes)
+        return any(path[:2] in (("spec", "selector"), ("spec", "ports")) for path in paths)
+    return bool(value_at(write.after, "spec")) or any(
+        change.path[:1] == ("spec",) for change in write.changes
+    )
+
+
+def _needs_of_affected_workloads(change: ChangeResult) -> Iterator[_Need]:
+    """Yield the kinds of the workloads that an autoscaler or a budget acts on."""
+    for write in _changing_writes(change):
+        name = write.name
+        if isinstance(write.new, HorizontalPodAutoscaler):
+            for kind in _kinds_of_missing_target(write.new, change.world.snapshot):
+                yield _Need(name, kind, "a {kind} may be scaled by {name}")
+        elif isinstance(write.new, PodDisruptionBudget):
+            selector = write.new.spec.selector
+            pods = pods_in_namespace(change.before, name.namespace)
+            selected = (pod for pod in pods if may_match(selector, pod.labels))
+            for kind in _kinds_of_missing_owners(selected, change.before):
+                yield _Need(name, kind, "a {kind} may block drains under {name}")
+
+
+def _needs_of_manifests(change: ChangeResult) -> Iterator[_Need]:
+    """Yield the pods and their ReplicaSets, whose absence only a script notices by itself."""
+    if change.manifest_doubts is None:
+        return
+    for write in _changing_writes(change):
+        if (write.new or write.old) and not isinstance(write.new, Workload):
+            yield _Need(write.name, Pod, "a {kind} may be harmed by the change of {name}")
+    for target in change.targets:
+        old = target.before
+        if not (isinstance(old, Workload) and old.uses_replica_sets and old.replicas):
+            continue
+        if target.change == SCALED and not replica_sets_of(change.before, old):
+            yield _Need(
+                target.shown_name,
+                ReplicaSet,
+                "a {kind} may have pods of {name} that were not counted",
+            )
+
+
+def _kinds_of_missing_target(
+    scaler: HorizontalPodAutoscaler, cluster: Snapshot
+) -> list[type[Workload]]:
+    """Return the kinds that an autoscaler's workload may have; none if the cluster has it."""
+    target = scaler.spec.scale_target_ref
+    kinds = [kind for kind in WORKLOADS if target.refers_to_kind(BY_TYPE[kind].kind)]
+    key = f"{scaler.namespace}/{target.name}"
+    return [] if any(cluster.get(kind, key) for kind in kinds) else kinds
+
+
+def _kinds_of_missing_owners(pods: Iterable[Pod], cluster: Snapshot) -> Iterator[type[Workload]]:
+    """Yield the kinds of the workloads that control these pods, and that the cluster lacks."""
+    for pod in pods:
+        known = (pod, *controller_chain(pod, cluster))
+        owner = known[-1].metadata.controller
+        if owner is not None and owner.kind in WORKLOADS_BY_NAME:
+            yield WORKLOADS_BY_NAME[owner.kind]
+
+
+def _needs_of_deletions(change: ChangeResult) -> Iterator[_Need]:
+    """Yield the kinds whose objects a deletion may take along."""
+    for name in _deleted_operator_resources(change):
+        pods = pods_in_namespace(change.before, name.namespace)
+        yield _Need(name, Pod, _GOES_ALONG)
+        for kind in _kinds_of_missing_owners(pods, change.before):
+            yield _Need(name, kind, _GOES_ALONG)
+    for write in _changing_writes(change):
+        old = write.old
+        if write.new is not None or write.orphans:
+            continue
+        # If the set has pods, `lost_unread_claims` names its claims.
+        is_idle_set = (
+            isinstance(old, Workload) and deletes_claims_with_set(old) and not old.replicas
+        )
+        if isinstance(old, Namespace) or is_idle_set:
+            yield _Need(write.name, PersistentVolumeClaim, _GOES_ALONG)
+
+
+def _deleted_operator_resources(change: ChangeResult) -> Iterator[ObjectName]:
+    """Yield the deleted resources for which an operator or Volcano has made pods."""
+    names = [write.name for write in change.writes if write.is_deletion]
+    for command in change.commands:
+        names += command.end.request.deleted_untracked_names
+    for name in names:
+        if name.kind in BY_NAME and role_of(BY_NAME[name.kind], name.name) is KindRole.DEFERRED:
+            yield name
+
+
+def _needs_of_later_runs(change: ChangeResult) -> Iterator[_Need]:
+    """Yield the CronJobs as a need of each part of the change that may stop their next runs."""
+    if change.next_runs is None:
+        return
+    effect = "a {kind} may lose its next run by the change of {name}"
+    rules = (LimitRange, Namespace, PriorityClass, ResourceQuota, RuntimeClass, ServiceAccount)
+    for write in _changing_writes(change):
+        item = write.new or write.old
+        is_new_class = write.old is None and not isinstance(item, LimitRange | ResourceQuota)
+        if isinstance(item, rules) and not is_new_class:
+            yield _Need(write.name, CronJob, effect)
+    for address, contents in sorted(change.world.snapshot.rewritten.items()):
+        if contents.may_lack_any:
+            yield _Need(ObjectName(*address), CronJob, effect)
+    # One of them is enough, or a drain would have this doubt for each node.
+    for name in islice(change.next_runs.takers_of_room(), 1):
+        yield _Need(name, CronJob, effect, if_absent=False)
+
+
+_NEEDS: Final = (
+    _needs_of_new_pods,
+    _needs_of_replicas,
+    _needs_of_written_objects,
+    _needs_of_affected_workloads,
+    _needs_of_manifests,
+    _needs_of_deletions,
+    _needs_of_later_runs,
+)

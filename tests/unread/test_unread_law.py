@@ -1,0 +1,71 @@
+"""A kind that was not read never turns a harmful change into an OK."""
+
+from functools import cache
+
+import pytest
+
+from kschedx.model.snapshot import kinds
+from tests.questions import check_without_fixes
+from tests.unread.asking import commands_for, kind_of, verdict_of_file, verdict_of_server
+from tests.unread.changes import CHANGES, HARMLESS
+
+LISTED = {kind.name: kind for kind in kinds.ALL if kind.listed}
+NO_HARM = ("ok", "not-checked", "error")
+
+
+@pytest.fixture(scope="module")
+def harmful(tmp_path_factory):
+    """Return a function that yields the harmful changes whose cluster has objects of a kind."""
+    folder = tmp_path_factory.mktemp("whole")
+
+    @cache
+    def is_harmful(name, command):
+        return verdict_of_server(command, CHANGES[name], folder) not in NO_HARM
+
+    def with_kind(kind):
+        for name, change in CHANGES.items():
+            if kind in map(kind_of, change.objects):
+                yield from ((name, each) for each in commands_for(change) if is_harmful(name, each))
+
+    with check_without_fixes():
+        yield with_kind
+
+
+def test_every_listed_kind_is_in_the_cluster_of_a_harmful_change(harmful):
+    """For a new kind, add a change to changes.py whose risk rests on an object of that kind."""
+    assert [name for name, kind in LISTED.items() if not any(harmful(kind))] == []
+
+
+@pytest.mark.law
+@pytest.mark.parametrize("how", [403, 503, "file"])
+@pytest.mark.parametrize("kind_name", LISTED)
+def test_no_harmful_change_is_ok_without_a_kind(kind_name, how, harmful, tmp_path):
+    kind = LISTED[kind_name]
+
+    def verdict(name, command):
+        if how == "file":
+            return verdict_of_file(command, CHANGES[name], tmp_path, kind)
+        return verdict_of_server(command, CHANGES[name], tmp_path, kind, how)
+
+    assert [case for case in harmful(kind) if verdict(*case) == "ok"] == []
+
+
+@pytest.mark.parametrize(
+    "name",
+    ["scale away claims", "apply fewer replicas with claims", "delete a set with its claims"],
+)
+def test_claims_that_a_policy_deletes_are_lost_even_if_they_were_not_read(name, tmp_path):
+    claims = LISTED["PersistentVolumeClaim"]
+
+    for command in commands_for(CHANGES[name]):
+        assert verdict_of_server(command, CHANGES[name], tmp_path, claims) == "unsafe"
+        assert verdict_of_file(command, CHANGES[name], tmp_path, claims) == "unsafe"
+
+
+@pytest.mark.parametrize("name", HARMLESS)
+def test_a_harmless_change_is_ok_without_the_kinds_that_cannot_matter(name, tmp_path):
+    change, needless = HARMLESS[name]
+
+    for command in commands_for(change):
+        for kind in (None, *map(LISTED.__getitem__, needless.split())):
+            assert verdict_of_server(command, change, tmp_path, kind) == "ok", (command, kind)
