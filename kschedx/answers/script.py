@@ -47,6 +47,7 @@ from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.settled import OnSettled, Settled, ignore_unfinished
 from kschedx.output.reports.what_if import ScriptReport, TriedCommand
+from kschedx.replay.simulate.effect_reader import workload_of_event
 from kschedx.replay.simulate.initial_state import SIMULATED_UID_PREFIX
 
 _AT_ONCE: Final = "commands follow each other at once, except for those that wait"
@@ -168,7 +169,9 @@ def _prediction(result: ChangeResult, run: SimulatedScript) -> str:
 
     subject = "the script" if len(run.commands) > 1 else "the command"
     if result.effects:
-        ready_times = [event.at for event in run.world.events if event.code == "ready"]
+        affected = {effect.owner for effect in result.effects}
+        events = (event for event in run.world.events if workload_of_event(event) in affected)
+        ready_times = [event.at for event in events if event.code == "ready"]
         if not ready_times:
             return f"{subject} would complete"
         return (

@@ -22,6 +22,7 @@ from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.workloads.revision import Revision
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.managed_by import managed_by
 from kschedx.model.cluster.mutations.example import stored_workload
@@ -31,6 +32,7 @@ from kschedx.model.cluster.ownership import Owner, template_of
 from kschedx.model.cluster.printed_commands import helm, kubectl
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.revisions import previous_revision, revision_number, template_of_revision
+from kschedx.model.cluster.rollbacks import rolled_back_to
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.deploy_tools import RELEASE_NAME, RELEASE_NAMESPACE
 from kschedx.model.snapshot.admission.unread_fields import with_unread_fields_of
@@ -80,7 +82,11 @@ class UndoRollout(Edit):
         undo = cls._to_revision(previous, item, snapshot, namespace)
         # The empty object only collects the annotations.
         holder = with_unread_fields_of(Object(), previous, snapshot)
-        return replace(undo, annotations=holder.metadata.annotations)
+        undo = replace(undo, annotations=holder.metadata.annotations)
+        if isinstance(item, Rollable) and undo.template.spec.containers:
+            # With its whole template, a simulation also tests what the revision's pods need.
+            return replace(undo, template=rolled_back_to(item, previous, snapshot).template)
+        return undo
 
     @classmethod
     def _to_revision(

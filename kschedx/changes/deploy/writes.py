@@ -149,6 +149,7 @@ class SimulationWriter(Record):
             retry_starts(world)  # a pod that has lacked a ConfigMap or Secret may start now
             supplied = world.initial.unready.supplied_in(world.snapshot)
             self.request.supplied_pods.extend(live.key for live in supplied)
+            world.watched.update(filter(None, map(world.initial.store.workload_of, supplied)))
         for kind_name, namespace, name in self.request.rewritten:
             if kind_name == ServiceAccount.kind_name:
                 self._react_to(ServiceAccount(metadata=ObjectMeta(name=name, namespace=namespace)))

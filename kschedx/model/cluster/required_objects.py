@@ -22,11 +22,13 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.clock import Calendar
 from kschedx.model.cluster.needs import NeedKind
 from kschedx.model.cluster.ownership import pods_of
 from kschedx.model.cluster.revisions import revisions_of
 from kschedx.model.cluster.rollbacks import has_ready_pod
 from kschedx.model.cluster.start_obstacles import KeyMismatch, StartObstacle
+from kschedx.model.cluster.start_progress import StartProgress
 from kschedx.model.snapshot.admission.requirements import (
     RequiredObject,
     binary_keys_in,
@@ -208,11 +210,29 @@ class RequiredObjects(Record, dict=True):
 
     @cached_property
     def _required_before_change(self) -> set[RequiredObject]:
-        return requirements_met_by_running(self.stored, self.cluster.as_read or self.cluster)
+        as_read = self.cluster.as_read or self.cluster
+        required = requirements_met_by_running(self.stored, as_read)
+        missing = _reported_missing(self.stored, as_read) if required else set()
+        return {wanted for wanted in required if not _is_among(wanted, missing)}
 
     @cached_property
     def _required_by_ready_pods(self) -> set[RequiredObject]:
         return required_by_ready_pods(self.cluster.as_read or self.cluster, self.source.namespace)
+
+
+def _is_among(wanted: RequiredObject, missing: set[RequiredObject]) -> bool:
+    return wanted in missing or wanted.without_key in missing
+
+
+def _reported_missing(item: Object | None, cluster: Snapshot) -> set[RequiredObject]:
+    """Return the objects and keys for which the kubelets of a workload's pods wait."""
+    pods = pods_of(cluster, item) if isinstance(item, Workload) else ()
+    waiting = [pod for pod in pods if pod.spec.node_name and pod.status.phase == "Pending"]
+    if not waiting:
+        return set()
+    calendar = Calendar.of(cluster)
+    reported = (StartProgress.of(pod, cluster, calendar).missing_object for pod in waiting)
+    return set(filter(None, reported))
 
 
 def worst_lost_requirement(item: Object, cluster: Snapshot) -> StartObstacle | None:
@@ -234,7 +254,13 @@ def worst_lost_requirement(item: Object, cluster: Snapshot) -> StartObstacle | N
     obstacles = RequiredObjects(
         source=item, stored=item, cluster=cluster
     ).missing_object_obstacles()
-    return max(obstacles, key=lambda obstacle: obstacle.is_certain, default=None)
+    missing = _reported_missing(item, cluster.as_read or cluster)
+    losses = (
+        obstacle
+        for obstacle in obstacles
+        if not (obstacle.requirement and _is_among(obstacle.requirement, missing))
+    )
+    return max(losses, key=lambda obstacle: obstacle.is_certain, default=None)
 
 
 def required_by_ready_pods(cluster: Snapshot, namespace: str) -> set[RequiredObject]:

@@ -10,14 +10,17 @@ import json
 from base64 import b64encode
 from typing import Any, TypeVar
 
+from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.release import Release
 from kschedx.model.api.schema import Value
 from kschedx.model.snapshot.admission.defaults import apply_defaults
 from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
+from kschedx.model.snapshot.admission.start_settings import START_ANNOTATION, StartSettings
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.files.convert import convert
 from kschedx.model.snapshot.files.old_versions import to_current_version
+from kschedx.model.snapshot.snapshot import decode_annotation
 
 T = TypeVar("T", bound=Object)
 
@@ -84,3 +87,20 @@ def containers_in(document: Value) -> list[Value]:
     spec = pod_spec_in(document) or {}
     containers = [*(spec.get("initContainers") or ()), *(spec.get("containers") or ())]
     return [container for container in containers if isinstance(container, dict)]
+
+
+def add_start_settings(pod_spec: Value, item: Object) -> None:
+    """Add to a pod spec the fields that a snapshot file keeps in an annotation of `item`."""
+    if settings := decode_annotation(item, START_ANNOTATION, StartSettings):
+        _add_saved_fields(pod_spec, as_document(settings.without_setup))
+
+
+def _add_saved_fields(spec: Value, saved: Value) -> None:
+    """Add the fields in `saved` to a pod spec or a container, so that an edit can find them."""
+    for name, saved_value in saved.items():
+        if name in ("containers", "initContainers"):
+            saved_by_name = {entry.get("name"): entry for entry in saved_value}
+            for container in spec.get(name) or ():
+                _add_saved_fields(container, saved_by_name.get(container.get("name"), {}))
+        elif isinstance(spec.setdefault(name, saved_value), dict):
+            spec[name] = saved_value | spec[name]

@@ -35,6 +35,7 @@ from kschedx.model.snapshot.admission.unread_fields import (
 from kschedx.model.snapshot.admission.unsaved_fields import digest_of_unsaved_fields
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import Snapshot, key_of, with_annotation, without_annotations
+from kschedx.replay.apiserver.documents import add_start_settings
 from kschedx.replay.apiserver.proposal import Proposal
 
 
@@ -125,6 +126,7 @@ class Revisions:
         whole_spec = value_at(self._first.original(revision), f"{revision.spec_path}.template.spec")
         if whole_spec:
             return template | {"spec": whole_spec}
+        add_start_settings(template.get("spec", {}), revision)
         metadata = template.get("metadata", {})
         annotations = {**metadata.get("annotations", {}), RESTORED_ANNOTATION: revision.name}
         return template | {"metadata": metadata | {"annotations": annotations}}
@@ -254,10 +256,20 @@ class Revisions:
         for revision in self._stored_revisions(item) if self._has_history(item) else ():
             if has_saved_fields_of(item, revision, self._first):
                 stored_digest = digest_of_revision(revision, item, self._first)
-                if digest is None or stored_digest is None:
-                    yield revision, False
-                elif digest == stored_digest:
+                if digest is not None and digest == stored_digest:
                     yield revision, True
+                elif digest is None or stored_digest is None or _may_remove_more(proposal):
+                    yield revision, False
+
+
+def _may_remove_more(proposal: Proposal) -> bool:
+    """Return whether an apply may remove fields of a dumped object that its merge has kept.
+
+    A server-side apply goes by the managedFields, which kubectl leaves out of its dumps.
+    """
+    may_be_server_side = proposal.manifest is not None and proposal.method.server_side is not False
+    is_recorded = proposal.last is not None or value_at(proposal.before, "metadata.managedFields")
+    return proposal.is_whole and may_be_server_side and not is_recorded
 
 
 def _revision_name_in(document: Value) -> str:

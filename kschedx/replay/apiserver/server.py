@@ -21,7 +21,6 @@ from typing import Any, Final, Self
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
 from kschedx.model.api.core import Namespace, Service
-from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
@@ -42,7 +41,6 @@ from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import KUBECTL
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.admission.field_owners import FieldOwners
-from kschedx.model.snapshot.admission.start_settings import START_ANNOTATION, StartSettings
 from kschedx.model.snapshot.admission.unread_fields import (
     describe_added_settings,
     with_start_in_template,
@@ -50,13 +48,14 @@ from kschedx.model.snapshot.admission.unread_fields import (
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.files.convert import WrongTypeError
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS, WORKLOADS
-from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation, key_of
+from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.apiserver.api_versions import refusal_if_not_served
 from kschedx.replay.apiserver.apply import WriteMethod
 from kschedx.replay.apiserver.controller_state import with_state_of_stored
 from kschedx.replay.apiserver.cron_jobs import with_marked_template
 from kschedx.replay.apiserver.differences import WRITABLE_METADATA
 from kschedx.replay.apiserver.documents import (
+    add_start_settings,
     containers_in,
     pod_spec_in,
     typed_with_defaults,
@@ -141,10 +140,8 @@ class Server:
             document["spec"] = {}
         for container in containers_in(document):
             container.setdefault("resources", {})  # a server always writes it
-        # A snapshot file keeps some fields of the pod spec only in this annotation.
-        settings = decode_annotation(item, START_ANNOTATION, StartSettings)
-        if settings and not self.is_whole(item):
-            _add_saved_fields(pod_spec_in(document) or {}, as_document(settings.without_setup))
+        if not self.is_whole(item):
+            add_start_settings(pod_spec_in(document) or {}, item)
         return document
 
     def require_namespace(self, named: RequestedObject) -> None:
@@ -538,17 +535,6 @@ def _writable_part(manifest: Value, named: RequestedObject) -> Value:
     if named.type is not Node:  # A Node is created with its status, which has its capacity.
         writable.pop("status", None)
     return writable
-
-
-def _add_saved_fields(spec: Value, saved: Value) -> None:
-    """Add the fields in `saved` to a pod spec or a container, so that an edit can find them."""
-    for name, saved_value in saved.items():
-        if name in ("containers", "initContainers"):
-            saved_by_name = {entry.get("name"): entry for entry in saved_value}
-            for container in spec.get(name) or ():
-                _add_saved_fields(container, saved_by_name.get(container.get("name"), {}))
-        elif isinstance(spec.setdefault(name, saved_value), dict):
-            spec[name] = saved_value | spec[name]
 
 
 def _with_wrong_type(write: Write, error: WrongTypeError) -> Write:

@@ -160,6 +160,9 @@ def _with_empty_fields(saved: Any, stated: Any) -> Any:
             restored[name] = stated_value
         elif nested_empty_fields := _with_empty_fields({}, stated_value):
             restored[name] = nested_empty_fields
+        elif name == "annotations":
+            # None of them is saved. Without the map, a merge would remove those of others too.
+            restored[name] = {}
     return restored
 
 

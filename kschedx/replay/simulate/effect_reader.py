@@ -125,13 +125,22 @@ class EffectReader(Record, dict=True):
                 event.disruption not in (None, Disruption.NODE_LOST) for event in events
             )
             return is_stopped or any(map(self._places_pending_pod, events))
+        if any(event.disruption or event.code == "eviction-refused" for event in events):
+            return True
+        if owner not in world.watched and owner in self._workloads_in_motion:
+            return False  # its pods are replaced without the change too
         counts_own_changes = owner in world.watched or is_tied_to_nodes
-        for event in events:
-            if event.disruption or event.code == "eviction-refused":
-                return True
-            if counts_own_changes and event.code in ("created", "deleted"):
-                return True
+        if counts_own_changes and any(event.code in ("created", "deleted") for event in events):
+            return True
         return any(map(self._places_pending_pod, events)) or any(map(self._repairs_pod, events))
+
+    @cached_property
+    def _workloads_in_motion(self) -> set[Owner | None]:
+        """The workloads with a pod that is starting or stopping normally at the start."""
+        before = self.before
+        pods = (live for live in before.starting_or_stopping if not live.terminal)
+        failing = before.unready.failing.keys() - before.unready.just_started
+        return {before.store.workload_of(live) for live in pods if live.key not in failing}
 
     def _repairs_pod(self, event: SimulationEvent) -> bool:
         """Return whether a pod gets Ready that has waited for an object which the change writes."""

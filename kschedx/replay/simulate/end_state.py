@@ -24,6 +24,7 @@ from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.pools import pool_label
 from kschedx.model.cluster.quotas import QuotaRefusal
 from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.rollbacks import restored_revision
 from kschedx.replay.engine.causes.simulation import Unknown
 from kschedx.replay.simulate.autoscaler import autoscaler_of_node
 from kschedx.replay.simulate.controllers.controller import Controller
@@ -97,11 +98,21 @@ class EndState(Record, dict=True):
             cascades=self._cascades,
             broken_budgets=self._broken_budgets(),
             others_placed=tuple(self._other_pods_placed()),
-            assumptions=tuple(self._controller.update_assumptions()) if self._controller else (),
+            assumptions=tuple(self._assumptions()),
             not_checked=self._why_not_checked(),
             nodes=tuple(dict.fromkeys(e.node for e in self._own_events if e.code == "bound")),
             effects=self._effects(),
         )
+
+    def _assumptions(self) -> Iterator[str]:
+        """Yield what the update needs from outside, and the unread object that a rollback needs."""
+        controller = self._controller
+        if controller is None:
+            return
+        yield from controller.update_assumptions()
+        doubt = self.world.starts.doubts.get(controller.owner)
+        if doubt and doubt.requirement and restored_revision(controller.item):
+            yield f"{doubt.requirement} still exists"
 
     @cached_property
     def _reader(self) -> EffectReader:

@@ -62,7 +62,8 @@ class UnreadyPods:
         """By key, the pods that show an error, have long been unready, or are in `just_started`."""
         self.just_started: set[str] = set()
         """The keys of the pods that have just started, and whose revision has no Ready pod yet."""
-        self._pods_with_image_errors: set[str] = set()
+        self._failing_images: dict[str, set[str]] = {}
+        """By the key of a pod, the image that cannot be pulled, or all if it is unknown which."""
         self._missing_objects: dict[str, RequiredObject] = {}
         """By the key of a pod, the ConfigMap, Secret or key for which its kubelet waits."""
         for live in pods:
@@ -99,7 +100,9 @@ class UnreadyPods:
         may_be_new = (progress.seconds or 0) < RETRY_SECONDS
         is_surely_new = may_be_new and progress.is_time_exact and progress.seconds is not None
         if progress.error is not None and progress.error.reason in IMAGE_ERRORS:
-            self._pods_with_image_errors.add(live.key)
+            container = progress.container
+            images = {container.image} if container else _images(live.pod.spec)
+            self._failing_images[live.key] = images
         if (missing := progress.missing_object) is not None:
             self._missing_objects[live.key] = missing
 
@@ -224,6 +227,6 @@ class UnreadyPods:
     def fault_may_recur(self, old: LivePod, new: PodSpec) -> bool:
         """Return whether the fault of the pod `old` may also affect a pod with the spec `new`.
 
-        Only an image error can be ruled out: if `new` no longer uses one of the old images.
+        Only an image error can be ruled out: if `new` no longer uses that image.
         """
-        return old.key not in self._pods_with_image_errors or _images(old.pod.spec) <= _images(new)
+        return self._failing_images.get(old.key, set()) <= _images(new)

@@ -8,9 +8,11 @@ from unittest import mock
 
 import pytest
 
+from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
 from kschedx.model.snapshot.admission.unread_fields import RESTORED_ANNOTATION
 from tests.questions import ask
 
+LONG_AGO = "2026-01-01T00:00:00Z"
 SECRET = "correct-horse-battery"
 VERSIONS = {
     "Deployment": "apps/v1",
@@ -364,3 +366,92 @@ def test_a_running_rollout_creates_the_pod_that_its_replica_set_lacks(kind, answ
     report = answer(cluster, "dump", "simulate-upgrade", f"{kind}/web", "-n", "shop")
 
     assert verdict(report) == "ok"
+
+
+def annotated(pod_template, **annotations):
+    return pod_template | {"metadata": pod_template["metadata"] | {"annotations": annotations}}
+
+
+@pytest.mark.parametrize("source", SOURCES)
+def test_a_reverted_manifest_keeps_the_annotation_of_an_earlier_restart(source, answer):
+    restart = {"kubectl.kubernetes.io/restartedAt": "2026-01-01T00:00:00Z"}
+    new = annotated(template(image="web:2"), scrape="true")
+    cluster = stuck_cluster("Deployment", annotated(new, scrape="true", **restart))
+    for item in cluster:
+        if item["kind"] == "ReplicaSet":
+            item["spec"]["template"]["metadata"]["annotations"] = {"scrape": "true", **restart}
+        elif item["kind"] == "Deployment":
+            item["metadata"]["annotations"][LAST_APPLIED] = json.dumps(manifest("Deployment", new))
+    reverted = manifest("Deployment", annotated(template(), scrape="true"))
+
+    assert verdict(answer(cluster, source, *APPLY, applied=reverted)) == "ok"
+
+
+def test_a_dump_without_field_managers_cannot_tell_what_a_server_side_revert_removes(answer):
+    cluster = stuck_cluster("Deployment", template(image="web:2", hostname="added"))
+
+    report = answer(
+        cluster, "dump", *APPLY, "--server-side", applied=manifest("Deployment", template())
+    )
+
+    assert verdict(report) == "not-checked"
+
+
+def failing(cluster, container, reason, message=""):
+    """Return the cluster with room to spare, and its last pod waiting on a node for this reason."""
+    cluster[0]["status"]["allocatable"]["cpu"] = "8"
+    waiting = {"waiting": {"reason": reason, "message": message}}
+    cluster[-1]["spec"]["nodeName"] = "n0"
+    cluster[-1]["status"] |= {
+        "conditions": [{"type": "Ready", "status": "False", "lastTransitionTime": LONG_AGO}],
+        "containerStatuses": [{"name": container, "state": waiting}],
+    }
+    return cluster
+
+
+@pytest.mark.parametrize(("container", "expected"), [("main", "ok"), ("proxy", "stuck")])
+def test_only_another_image_for_the_failing_container_repairs_a_pull(container, expected, answer):
+    new = template(image="web:nope")
+    new["spec"]["containers"].append({"name": "proxy", "image": "proxy:1"})
+    cluster = failing(stuck_cluster("Deployment", new), "main", "ImagePullBackOff")
+
+    report = answer(cluster, "dump", *kubectl(f"set image deploy/web {container}=other:2"))
+
+    assert verdict(report) == expected
+
+
+def needing(config_map):
+    pod_template = template(image=f"web:{config_map}")
+    reference = {"configMapKeyRef": {"name": config_map, "key": "url"}}
+    pod_template["spec"]["containers"][0]["env"] = [{"name": "URL", "valueFrom": reference}]
+    return pod_template
+
+
+@pytest.mark.parametrize("source", SOURCES)
+@pytest.mark.parametrize(("key", "recovers"), [("url", True), ("wrong", False)])
+def test_a_missing_config_map_helps_only_with_the_needed_key(key, recovers, source, answer):
+    message = 'configmap "new" not found'
+    cluster = stuck_cluster("Deployment", needing("new"))
+    cluster = failing(cluster, "main", "CreateContainerConfigError", message)
+
+    report = answer(cluster, source, *kubectl(f"create configmap new --from-literal={key}=x"))
+
+    assert verdict(report) == "ok"
+    assert [broken["recovers"] for broken in report["alreadyBroken"]] == [recovers]
+
+
+def test_the_rollback_that_why_offers_names_what_the_old_revision_needs(answer):
+    cluster = stuck_cluster("Deployment", template(image="web:nope"), needing("old"))
+    cluster = failing(cluster, "main", "ImagePullBackOff")
+    without_old_pods = [*cluster[:-4], cluster[-1]]
+
+    report = answer(without_old_pods, "dump", "why", "deploy/web", "-n", "shop")
+
+    assert "the key url of ConfigMap old still exists" in json.dumps(report)
+
+
+def test_a_rollout_that_runs_anyway_is_no_effect_of_an_unrelated_command(answer):
+    cluster = stuck_cluster("DaemonSet", template(image="web:2"))
+    cluster[-1]["spec"]["nodeName"] = "n2"  # the new pod is starting
+
+    assert answer(cluster, "dump", *kubectl("label node n0 team=shop"))["effects"] == []
