@@ -15,7 +15,7 @@ from itertools import islice
 from typing import Final, NamedTuple
 
 from kschedx.base.record import replace
-from kschedx.base.words import inflect, join_names
+from kschedx.base.words import join_names
 from kschedx.changes.deploy.kind_roles import KindRole, role_of
 from kschedx.changes.deploy.target import CHANGED, NEW, SAME, SCALED, Target
 from kschedx.changes.detection.result import ChangeResult
@@ -91,9 +91,12 @@ def detect(change: ChangeResult) -> Iterator[Doubt]:
     for (subject, effect, is_unreadable), needs in groups.items():
         kinds = _kind_names(needs)
         headline = effect.format(kind=join_names(kinds, "or"), name=subject)
-        these = inflect(len(kinds), "that kind", "these kinds")
-        why = f"{these} could not be listed" if is_unreadable else f"the input lacks {these}"
-        origin = RiskOrigin(subject, headline, why, rows, about=ABOUT_UNREAD + kinds[0])
+        verb = "could be listed" if is_unreadable else "were read"
+        why = f"no {join_names(kinds, 'or')} objects {verb}"
+        # `check` reports the objects with the same cause together.
+        origin = RiskOrigin(
+            subject, headline, why, rows, about=ABOUT_UNREAD + kinds[0], cause=(why, effect)
+        )
         yield Doubt.of(origin, DoubtCode.NOT_READ, is_about_outcome=needs[0].is_about_outcome)
 
 
