@@ -199,7 +199,9 @@ class RequiredObjects(Record, dict=True):
             return None
         is_read = address in cluster.read_keys or cluster.has_listed(wanted.kind, namespace)
         if keys is None and not is_read:
-            return wanted, _NOT_KNOWN
+            if wanted.without_key in self._missing_before_change:
+                return wanted.without_key, _ABSENT
+            return wanted, _ABSENT if wanted in self._missing_before_change else _NOT_KNOWN
         lacking = wanted.without_key if keys is None else wanted
         # A Job or an operator that the change starts may still create the object.
         return lacking, _NOT_MADE_YET if namespace in cluster.may_gain_objects else _ABSENT
@@ -210,10 +212,12 @@ class RequiredObjects(Record, dict=True):
 
     @cached_property
     def _required_before_change(self) -> set[RequiredObject]:
-        as_read = self.cluster.as_read or self.cluster
-        required = requirements_met_by_running(self.stored, as_read)
-        missing = _reported_missing(self.stored, as_read) if required else set()
-        return {wanted for wanted in required if not _is_among(wanted, missing)}
+        required = requirements_met_by_running(self.stored, self.cluster.as_read or self.cluster)
+        return {wanted for wanted in required if not _is_among(wanted, self._missing_before_change)}
+
+    @cached_property
+    def _missing_before_change(self) -> set[RequiredObject]:
+        return _reported_missing(self.stored, self.cluster.as_read or self.cluster)
 
     @cached_property
     def _required_by_ready_pods(self) -> set[RequiredObject]:
@@ -231,8 +235,13 @@ def _reported_missing(item: Object | None, cluster: Snapshot) -> set[RequiredObj
     if not waiting:
         return set()
     calendar = Calendar.of(cluster)
-    reported = (StartProgress.of(pod, cluster, calendar).missing_object for pod in waiting)
-    return set(filter(None, reported))
+    missing = set()
+    for pod in waiting:
+        progress = StartProgress.of(pod, cluster, calendar)
+        is_current = progress.symptom is not None and not progress.symptom.is_stale(calendar)
+        if is_current and progress.missing_object:
+            missing.add(progress.missing_object)
+    return missing
 
 
 def worst_lost_requirement(item: Object, cluster: Snapshot) -> StartObstacle | None:

@@ -25,7 +25,7 @@ from kschedx.model.cluster.pools import pool_label
 from kschedx.model.cluster.quotas import QuotaRefusal
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.rollbacks import restored_revision
-from kschedx.replay.engine.causes.simulation import Unknown
+from kschedx.replay.engine.causes.simulation import Assumed, Unknown
 from kschedx.replay.simulate.autoscaler import autoscaler_of_node
 from kschedx.replay.simulate.controllers.controller import Controller
 from kschedx.replay.simulate.controllers.kinds import controller_of
@@ -112,7 +112,7 @@ class EndState(Record, dict=True):
         yield from controller.update_assumptions()
         doubt = self.world.starts.doubts.get(controller.owner)
         if doubt and doubt.requirement and restored_revision(controller.item):
-            yield f"{doubt.requirement} still exists"
+            yield Assumed.STILL_EXISTS.of(doubt.requirement)
 
     @cached_property
     def _reader(self) -> EffectReader:

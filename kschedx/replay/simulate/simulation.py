@@ -28,6 +28,7 @@ from kschedx.model.cluster.accounting import resize_may_evict
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.revisions import without_hash
 from kschedx.model.cluster.rollbacks import restored_revision
 from kschedx.replay.engine.causes.simulation import Unknown
 from kschedx.replay.simulate import kubelet, scheduling
@@ -190,19 +191,10 @@ class Simulation:
         for workload in workloads:
             owner = Owner.of(workload)
             world.watched.add(owner)
+            before = world.store.workloads.get(owner)
             world.set_workload(workload)
             world.dirty[owner] = None
-            # Sync the ReplicaSets that still lack a pod, such as a refused one. For an operator's
-            # workload, these are its pods' direct owners, which may not have been read.
-            restored = restored_revision(workload)
-            for replica_set in world.store.replica_sets_of(owner):
-                stored = world.store.workloads.get(replica_set)
-                if stored is None or not stored.holds_one_revision:
-                    continue
-                if stored.name == restored:
-                    world.set_workload(_with_annotations_of(workload.template, stored))
-                if stored.replicas != len(world.store.active_pods_of(replica_set)):
-                    world.dirty[replica_set] = None
+            _prepare_replica_sets(world, workload, before)
             reconcile(world)
         world.last_change = world.now
 
@@ -333,6 +325,28 @@ class Simulation:
             # The scheduler has paused so that this controller can replace its pod first.
             reconcile(world)
             world.scheduler_waits_for = None
+
+
+def _prepare_replica_sets(world: World, workload: Workload, before: Workload | None) -> None:
+    """Give a restored ReplicaSet its template back, and sync those that are to have pods.
+
+    They may lack one that was refused. A ReplicaSet that is about to be scaled down is left out.
+    `before` is the workload before it was applied; None if it is new.
+    """
+    restored = restored_revision(workload)
+    keeps_template = before is not None and before.templates == workload.templates
+    for owner in world.store.replica_sets_of(Owner.of(workload)):
+        # For an operator's workload, these are its pods' owners, which may not have been read.
+        stored = world.store.workloads.get(owner)
+        if stored is None or not stored.holds_one_revision:
+            continue
+        is_restored = stored.name == restored
+        if is_restored:
+            world.set_workload(_with_annotations_of(workload.template, stored))
+        is_newest = is_restored or without_hash(stored.template) == workload.template
+        lacks_pod = stored.replicas != len(world.store.active_pods_of(owner))
+        if (is_newest and workload != before) or (keeps_template and lacks_pod):
+            world.dirty[owner] = None
 
 
 def _with_annotations_of(restored: PodTemplate, replica_set: Workload) -> Workload:

@@ -67,7 +67,7 @@ REFUSALS: Final = {
     "runtime-typo": Refusal(("correct-value",), "daemonsets", {"runtimeClassName": "gvsior"}),
     "account": Refusal(("create-service-account",), pod={"serviceAccountName": "shop"}),
     "account-typo": Refusal(
-        ("correct-value", "create-service-account", "manual-step"),
+        ("correct-value", "create-service-account", "undo-rollout"),
         pod={"serviceAccountName": "reporter"},
         then={"spec": {"serviceAccountName": "reportr"}},
     ),
@@ -76,7 +76,7 @@ REFUSALS: Final = {
     "restricted-job": Refusal((_CONTEXT,), "jobs", level="restricted"),
     "restricted-cron": Refusal((f"{_CONTEXT}+start-job",), "cronjobs", level="restricted"),
     "restricted-change": Refusal(
-        (_CONTEXT, "manual-step"),
+        (_CONTEXT, "undo-rollout"),
         pod={
             "securityContext": {"runAsNonRoot": True, "seccompProfile": {"type": "RuntimeDefault"}}
         },

@@ -52,6 +52,12 @@ class Unknown(_ClauseTemplate):
     )
 
 
+class Assumed(_ClauseTemplate):
+    """What a simulation takes for granted. The clause follows the words "assumes that"."""
+
+    STILL_EXISTS = "{} still exists"
+
+
 class CannotStart(_ClauseTemplate):
     """Why a pod does not start, although no scheduler rejects it."""
 
