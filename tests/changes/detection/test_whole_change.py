@@ -181,8 +181,12 @@ def test_the_control_plane_is_not_counted_among_workers_with_room():
 )
 def test_a_refused_apply_accounts_for_a_config_map(place, said):
     new = file("new.yaml", named("ConfigMap", "new", namespace=place), stateful_set("db", -1))
+    # An input without any CronJob may lack one that needs a key of the ConfigMap.
+    job = {"spec": {"template": workload()["spec"]["template"]}}
+    cron = {"schedule": "@daily", "jobTemplate": job}
+    cluster = file("cluster.yaml", *DB, APP, named("CronJob", "x", "batch/v1", cron))
 
-    out = flat(ask("try", "-f", file("cluster.yaml", *DB, APP), f"kubectl apply -f {new}").out)
+    out = flat(ask("try", "-f", cluster, f"kubectl apply -f {new}").out)
 
     assert said in out
     assert "were read" not in out
