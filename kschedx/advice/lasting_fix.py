@@ -1,9 +1,9 @@
 """Tests whether the fixes of an answer would last, and adds a lasting one if the first does not.
 
-A fix may let a stuck rollout finish, and yet the next rollout gets stuck in the same way. To find
-that out, the rollout or drain is simulated again after the fix, which gives a `Repetition`. The
-card is the answer that is shown by default, with up to three fixes. A candidate (a possible fix)
-whose `rule` is set is not on the card, and only --details shows it.
+A fix may let a stuck rollout finish, and yet the next rollout gets stuck in the same way, or
+evicts other pods. To find that out, the rollout or drain is simulated again after the fix, which
+gives a `Repetition`. The card is the answer that is shown by default, with up to three fixes. A
+candidate (a possible fix) whose `rule` is set is not on the card, and only --details shows it.
 """
 
 from collections.abc import Callable, Sequence
@@ -63,13 +63,19 @@ def _find_repetition(
     is_temporary = HoldPods.code in candidate.codes or (
         is_on_card and MovePod.code in candidate.codes
     )
+    # Pods that get their room by preemption may do so again in each rollout.
+    may_evict_again = is_on_card and bool(candidate.evicts)
+    is_worth_repeating = can_prove_lasting or is_temporary or may_evict_again
     repetition = None
-    if (can_prove_lasting or is_temporary) and candidate.complete and candidate.outcome:
+    if is_worth_repeating and candidate.complete and candidate.outcome:
         # The block ends early, without a result, if the simulation uses up its share of the work.
         with Allowance(SearchKind.ROLLOUT_OF_FIX):
             repetition = repeat(candidate)
     if repetition and not repetition.lasts:
-        return repetition
+        # A fix that was only tested for its evictions may get stuck for a reason that is new.
+        is_relapse = can_prove_lasting or is_temporary or _is_stuck_rollout_a_relapse(problem)
+        if is_relapse or repetition.evicted:
+            return repetition
     # The search for the fix may already have seen that the next rollout would stop.
     if candidate.outcome and (stop := candidate.outcome.next_rollout):
         is_relapse = can_prove_lasting or _is_stuck_rollout_a_relapse(problem)

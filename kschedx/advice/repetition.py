@@ -10,9 +10,10 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.base.record import Record
-from kschedx.base.words import inflect, noun_and_names
+from kschedx.base.words import inflect, join_few_names, noun_and_names
 from kschedx.diagnosis.rows.outcomes import describe_stop
 from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.cluster.references import ObjectName
 from kschedx.replay.simulate.outcome import Outcome, Stop, StopCode
 
 
@@ -30,9 +31,11 @@ class Repetition(Record):
 
     occasion: Occasion
     lasts: bool
-    """Whether the problem stays away."""
+    """Whether the problem stays away, without harm to another workload."""
     stop: Stop | None = None
     """What stops the next rollout; None if no rollout gets stuck."""
+    evicted: tuple[ObjectName, ...] = ()
+    """The other workloads that lose pods to a next rollout which completes, the worst hit first."""
     budgets: tuple[str, ...] = ()
     """The PodDisruptionBudgets that block the next drain.
 
@@ -74,6 +77,10 @@ def _describe_relapse(repetition: Repetition) -> str:
         gets = "gets" if repetition.is_certain else "can get"
         fate = _NEW_POD_FATES[repetition.stop.code]
         return f"the next rollout {gets} stuck, because a new {repetition.stop.noun} {fate}"
+    if repetition.evicted:
+        evicts = "evicts" if repetition.is_certain else "can evict"
+        names = [f"{workload.namespace}/{workload.name}" for workload in repetition.evicted]
+        return f"the next rollout {evicts} pods of {join_few_names(names)}"
     if not repetition.budgets:
         return "the drain of its next node takes it down"
     count = len(repetition.budgets)

@@ -98,3 +98,40 @@ def test_budget_of_another_workload_on_the_next_node_is_no_relapse(answer):
     _, lasts = answer([*map(node, "ab"), *web, *api], "simulate-drain", "a")
 
     assert lasts["allow-one-eviction"] is True
+
+
+@pytest.mark.parametrize(("nodes", "evicted"), [("a", ["batch"]), ("ab", [])])
+def test_fix_does_not_last_if_the_next_rollout_evicts_another_workload(nodes, evicted):
+    batch = deployment("batch", "2", "a")
+    web = deployment("web", "2", "", priority=9)
+    snapshot = cluster(*map(node, nodes), batch, web)
+    plane = control_plane_of(choice(), snapshot)
+    outcomes = OutcomeSimulator(plane, plane.initial_state(snapshot).cluster)
+
+    found = outcomes.repeat((), snapshot.all(Pod)["default/web-old-0"])
+
+    assert [workload.name for workload in found.evicted] == evicted
+    assert found.lasts == (not evicted)
+
+
+def test_own_gap_of_a_single_replica_does_not_count_against_a_fix(answer):
+    items = [node("a"), *deployment("web", "3", "a")]
+
+    assert answer(items, "simulate-upgrade", "deploy/web")[1]["set-strategy"] is True
+
+
+def test_priority_that_evicts_again_in_each_rollout_says_so(answer):
+    high = {
+        "apiVersion": "scheduling.k8s.io/v1",
+        "kind": "PriorityClass",
+        "metadata": {"name": "high"},
+        "value": 1000,
+    }
+    items = [node("a"), high, *deployment("batch", "2", "a", "a"), *deployment("web", "2", "")]
+
+    fixes, lasts = answer(items, "preempt", "deploy/web", "--priority-class", "high")
+
+    (priority,) = (fix for fix in fixes if "priority" in fix.action)
+    assert lasts["raise-priority"] is False
+    assert priority.rows["Lasts"] == "no: the next rollout evicts pods of default/batch"
+    assert "coming back" not in priority.action

@@ -1,4 +1,4 @@
-"""Tests whether a fix lasts, or whether the workload gets stuck again in its next rollout.
+"""Tests whether a fix lasts, or whether the workload gets stuck or does harm in its next rollout.
 
 A fix such as "suspend Job batch" may help only once. After the fix, this module lets the pods that
 it has held back run again, and then simulates `kubectl rollout restart`. The result is a
@@ -16,6 +16,7 @@ from kschedx.base.work import stop_if_out_of_work
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.rollable import as_rollable
 from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.revisions import with_restart_annotation
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.change import Change, Settle
@@ -26,7 +27,7 @@ from kschedx.replay.simulate.end_state import read_outcome
 from kschedx.replay.simulate.experiment import LACKING_STOP_CODES
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.orders import Choices
-from kschedx.replay.simulate.rollout import Rollout
+from kschedx.replay.simulate.rollout import Rollout, SimulatedRollout
 from kschedx.replay.simulate.run import Result, run, snapshot_of
 
 _MAX_PODS: Final = 2000
@@ -89,17 +90,23 @@ def _release_pods(
 
 
 def _simulate_restart(owner: Owner, fixed: Result, plane: ControlPlane) -> Repetition | None:
-    """Return whether a restart of the fixed workload completes; None if it proves nothing."""
+    """Return whether a restart completes and harms no other workload; None if it proves nothing."""
     workload = as_rollable(fixed.world.store.workloads.get(owner))
     if workload is None:
         return None
     restarted = with_restart_annotation(workload, "again")
     rollout = Rollout(plane, fixed.snapshot, [restarted], deletes_old_pods=True)
     # By default, the simulation takes the least favourable order of events.
-    worst = read_outcome(rollout.simulate().world, owner)
+    simulated = rollout.simulate()
+    worst = read_outcome(simulated.world, owner)
     if worst.not_checked:
         return None
     if worst.stop is None:
+        if evicted := _evicted_workloads(simulated):
+            # Timing often chooses the victims, so they are certain only if they stay the same.
+            in_other_order = _evicted_workloads(rollout.simulate(Choices(takes_last_option=True)))
+            is_certain = set(evicted) <= set(in_other_order)
+            return Repetition(Occasion.ROLLOUT, lasts=False, evicted=evicted, is_certain=is_certain)
         return Repetition(Occasion.ROLLOUT, lasts=True) if worst.replaces_pods else None
     if (
         worst.stop.code not in LACKING_STOP_CODES
@@ -108,3 +115,12 @@ def _simulate_restart(owner: Owner, fixed: Result, plane: ControlPlane) -> Repet
     # The failure counts as certain if it also comes with the opposite choice at every step.
     is_certain = not rollout.simulate(Choices(takes_last_option=True)).succeeds
     return Repetition(Occasion.ROLLOUT, lasts=False, stop=worst.stop, is_certain=is_certain)
+
+
+def _evicted_workloads(simulated: SimulatedRollout) -> tuple[ObjectName, ...]:
+    """Return the other workloads that lose Ready pods to a rollout, even if those come back.
+
+    The gap in the workload's own pods does not count, as its strategy asks for that.
+    """
+    effects = simulated.effects
+    return tuple(effect.workload for effect in effects if effect.is_bystander and effect.dips)
