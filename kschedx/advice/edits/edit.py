@@ -289,6 +289,10 @@ class Edit(Record):
         """Return versions of the edit that change its amount less, the smallest change first."""
         return ()
 
+    def relies_on(self, other: "Edit") -> bool:
+        """Return whether the edit makes no sense without `other`, even if it happens to work."""
+        return False
+
     def for_more_pods(self, pods: int) -> Self:
         """Return the edit with an amount for this many more pods; unchanged if it has no amount."""
         return self

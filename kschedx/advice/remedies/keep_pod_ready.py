@@ -43,6 +43,8 @@ class SpreadReplicas(PodEdit):
     """The labels that select the workload's pods, as (key, value)."""
     revision_label: str
     """The label that tells the workload's revisions apart, such as "pod-template-hash"."""
+    has_one_replica: bool
+    """Whether the workload has only one replica before the fix."""
 
     @property
     def message(self) -> str:
@@ -51,6 +53,10 @@ class SpreadReplicas(PodEdit):
     def describe(self, wording: Wording) -> str:
         domains = "zones" if self.topology_key == ZONE else "nodes"
         return f"spread the pods of {wording.workload} over the {domains}"
+
+    def relies_on(self, other: Edit) -> bool:
+        # One pod cannot be spread. The rollout may still move it out of harm's way, by chance.
+        return self.has_one_replica and isinstance(other, AddReplica)
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         rule = TopologySpreadConstraint(
@@ -149,7 +155,10 @@ def _propose_for_outage(goal: Goal) -> Iterator[Edits]:
     spread_edits: Edits = ()
     if labels:
         topology_key = ZONE if world.lost_zones else HOSTNAME
-        spread_edits = (SpreadReplicas(topology_key, labels, workload.revision_label),)
+        spread = SpreadReplicas(
+            topology_key, labels, workload.revision_label, has_one_replica=workload.replicas == 1
+        )
+        spread_edits = (spread,)
 
     if is_deployment and nodes:
         yield (RestartElsewhere(workload.kind, key, nodes=nodes),)

@@ -37,7 +37,9 @@ def minimize_amounts(edits: Edits, is_enough: Callable[[Edits], bool]) -> Edits:
         before = edits[:index]
         after = edits[index + 1 :]
         # The choices go from the mildest, which lacks this edit, to one step below its amount.
-        choices = [(*before, *after)] if len(edits) > 1 else []
+        others = (*before, *after)
+        is_relied_on = any(other.relies_on(edits[index]) for other in others)
+        choices = [others] if others and not is_relied_on else []
         choices += ((*before, edit, *after) for edit in edits[index].milder_versions())
         # Most amounts are right already, which one test of the last choice shows.
         if choices and is_enough(choices[-1]):

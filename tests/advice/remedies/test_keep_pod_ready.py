@@ -2,6 +2,9 @@
 
 import pytest
 
+from kschedx.advice.remedies.keep_pod_ready import AddReplica, SpreadReplicas
+from kschedx.advice.trials.amounts import minimize_amounts
+from kschedx.model.cluster.placement import HOSTNAME
 from tests.advice.cards import tried
 from tests.advice.objects import attached_disk, claim_volume
 from tests.replay.simulate.clusters import deployment, node
@@ -32,3 +35,12 @@ def test_drain_leaves_a_ready_pod(nodes, code):
     card = tried([*NODES, *deployment("web", "1", *nodes)], "kubectl drain n1")
 
     assert card.fix(code).is_complete
+
+
+def test_single_replica_is_not_spread_without_a_second_one():
+    spread = SpreadReplicas(HOSTNAME, (("app", "web"),), "pod-template-hash", has_one_replica=True)
+    add = AddReplica("Deployment", "default/web", 1, 2, nodes=())
+
+    # The rollout of the new rule may happen to move the only pod out of harm's way.
+    assert minimize_amounts((spread, add), lambda edits: spread in edits) == (spread, add)
+    assert minimize_amounts((spread, add), lambda _: True) == (add,)
