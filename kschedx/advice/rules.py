@@ -170,6 +170,21 @@ def has_needless_edit(candidate: Candidate, problem: ProblemFacts) -> bool:
     return False
 
 
+def _is_only_tested_repair(candidate: Candidate, problem: ProblemFacts) -> bool:
+    """Return whether the candidate is shown to repair the cause, and no milder one is.
+
+    Users make such a repair anyway, such as raising a full quota, so they need to see its harm.
+    """
+    if not (candidate.complete and candidate.repairs_cause):
+        return False
+    losses = losses_of(candidate, problem)
+    return not any(
+        other.complete and other.repairs_cause and losses_of(other, problem) < losses
+        for other in problem.others
+        if not other.rule
+    )
+
+
 def _is_last_resort(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether the candidate leaves a workload short of pods, or loses data.
 
@@ -180,6 +195,8 @@ def _is_last_resort(candidate: Candidate, problem: ProblemFacts) -> bool:
     if takes_back_culprit(candidate, problem) or (is_priority and problem.pod):
         return False
     if corrects_mistake(candidate) or candidate.edits == (problem.asked_priority,):
+        return False
+    if _is_only_tested_repair(candidate, problem):
         return False
     losses = losses_of(candidate, problem)
     kind = candidate.remedy_kind

@@ -40,7 +40,7 @@ def _edits_for_refusal(
 ) -> Iterator[Edit]:
     # A `need` of 0 means that the pod omits a request or limit, which no higher quota mends.
     if isinstance(refusal, QuotaRefusal) and refusal.need:
-        yield _raise_quota(refusal, workload, admission)
+        yield raise_quota(refusal, workload, admission)
 
 
 def count_pods_needing_quota(
@@ -62,7 +62,7 @@ def count_pods_needing_quota(
     return max(most_pods - len(pods), 1)
 
 
-def _raise_quota(refusal: QuotaRefusal, workload: Workload, admission: Admission) -> RaiseQuota:
+def raise_quota(refusal: QuotaRefusal, workload: Workload, admission: Admission) -> RaiseQuota:
     """Return the edit that makes room for the missing pods, and notes what a rollout needs."""
     snapshot = admission.snapshot
     resource = refusal.resource

@@ -28,6 +28,7 @@ from kschedx.model.api.quantity import (
     MEMORY,
     PODS,
     format_amounts,
+    format_exact,
     to_milli,
     unbounded_amount,
 )
@@ -79,6 +80,11 @@ class QuotaRefusal(CreationRefusal, kw_only=True):
     """Whether the existing objects alone use more than the quota allows."""
     is_miscounted: Hidden[bool] = False
     """Whether the quota's status overstates the usage, and the real usage would allow the pod."""
+
+    @property
+    def limit_for_one_more(self) -> str:
+        """The lowest limit that admits the refused object, as it is written in spec.hard."""
+        return format_exact(counted_resource(self.resource), self.used + self.need)
 
     @property
     def refused_noun(self) -> str:

@@ -7,7 +7,7 @@ patterns are narrow and leave no room for free text.
 """
 
 import re
-from typing import Final
+from typing import Final, NamedTuple
 
 from kschedx.base.credentials import AZURE_QUOTA, GOOGLE_QUOTA, without_credentials
 from kschedx.base.lazy_regex import lazy_compile
@@ -59,6 +59,30 @@ def quota_figures(message: str, *, with_names: bool = True) -> str:
             if match := pattern.search(text):
                 return "".join(match.groups(""))
     return ""
+
+
+class ExceededLimit(NamedTuple):
+    """One limit of a ResourceQuota that has refused an object, with the message's quantities."""
+
+    resource: str
+    requested: str
+    used: str
+    limited: str
+
+
+def exceeded_limits(message: str) -> list[ExceededLimit]:
+    """Return the limits that a ResourceQuota's refusal names; empty for any other message."""
+    match = _RESOURCE_QUOTA.search(quota_figures(message))
+    if match is None:
+        return []
+    requested, used, limited = (
+        dict(amount.split("=") for amount in amounts.split(",")) for amounts in match.groups()[1:]
+    )
+    return [
+        ExceededLimit(resource, requested[resource], used[resource], limited[resource])
+        for resource in requested
+        if resource in used and resource in limited
+    ]
 
 
 def _public_amounts(amounts: str) -> str:

@@ -1,7 +1,8 @@
 """A ResourceQuota is raised, for all workloads that wait for it."""
 
-from tests.advice.cards import applied, in_why_and_try, of_new_workload, why
+from tests.advice.cards import Card, applied, in_why_and_try, of_new_workload, why
 from tests.advice.objects import quota
+from tests.questions import answer_to
 from tests.replay.simulate.clusters import deployment, node
 
 NODE = node("n1", "32")
@@ -66,3 +67,29 @@ def test_pods_that_then_fit_no_node_get_a_node_and_not_a_priority():
 
     assert card.shown[0].codes == "raise-quota+add-node"
     assert "raise-priority" not in card.mentioned
+
+
+def test_only_tested_repair_is_shown_with_its_harm_and_not_again_untested():
+    web = deployment("web", "1", "n1", "", priority=9)[:3]
+    full = [node("n1", "4"), *deployment("batch", "3", "n1")]
+
+    card = why([*full, quota({"requests.cpu": "4"}), *web])
+
+    assert "evicts the only pod of Deployment batch" in card.fix("raise-quota").text
+    assert not [fix for fix in card.fixes if "not simulated" in fix.text]
+
+
+def test_limit_is_computed_from_a_refusal_that_is_only_recorded():
+    (fix,) = Card.of(answer_to("reports/replica-set-quota", "-o", "json").out).shown
+
+    assert '- count/replicasets.apps: "3" + count/replicasets.apps: "4"' in fix.text
+
+
+def test_limit_is_computed_for_a_missing_claim():
+    spec = {"resources": {"requests": {"storage": "5Gi"}}}
+    scratch = {"name": "scratch", "ephemeral": {"volumeClaimTemplate": {"spec": spec}}}
+    web = deployment("web", "1", "", volumes=[scratch])
+
+    card = why([NODE, quota({"requests.storage": "1Gi"}), *web])
+
+    assert "+ requests.storage: 5Gi" in card.shown[0].text

@@ -36,6 +36,7 @@ from kschedx.diagnosis.explain.diagnoses.storage.unusable_claims import (
     ClaimTerminating,
     ForeignClaim,
     VolumeLost,
+    missing_claim_refusals,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.outlook import controller_need
@@ -73,7 +74,14 @@ class ClaimMissingProposer(ClassProposer):
         # Unless it is overdue, kube-controller-manager may be about to create the claim.
         proviso = "" if controller_need(evidence).overdue else ", if this lasts"
         if quota := diagnosis.quota:  # the name of a ResourceQuota that has no room for the claim
-            higher_limit = {"FULL_RESOURCE": "HIGHER_LIMIT"}
+            refusals = missing_claim_refusals(diagnosis.claim, evidence)
+            # A later refusal counts the pod's earlier claims too, and so replaces an earlier one.
+            limits = {
+                refusal.resource: refusal.limit_for_one_more
+                for refusal in refusals
+                if refusal.name == quota
+            }
+            higher_limit = limits or {"FULL_RESOURCE": "HIGHER_LIMIT"}
             yield ManualStep(
                 f"Raise ResourceQuota {quota}, or delete a claim that is no longer needed",
                 (

@@ -20,6 +20,7 @@ from kschedx.advice.remedies.create_limit_range import limit_range_step
 from kschedx.advice.remedies.diagnosis_steps.own_spec import spec_field_check
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
 from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import save_objects_step
+from kschedx.advice.remedies.raise_quota import raise_quota
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
@@ -56,7 +57,8 @@ from kschedx.diagnosis.explain.diagnoses.workloads.states import not_created_cau
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.quantity import CPU, format_exact
+from kschedx.model.api.quantity import CPU, format_exact, unbounded_amount
+from kschedx.model.api.release import Release
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.named_objects import NO_SERVICE_ACCOUNT, names_by_refusal_code
 from kschedx.model.cluster.ownership import pods_of
@@ -67,11 +69,13 @@ from kschedx.model.cluster.pod_creation import (
     SecurityRefusal,
 )
 from kschedx.model.cluster.printed_commands import join_commands, kubectl
-from kschedx.model.cluster.quotas import QuotaRefusal, counted_resource
+from kschedx.model.cluster.quotas import REPLICA_SETS, QuotaRefusal, counted_resource
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.retries import names_to_retry, retry_command
 from kschedx.model.ecosystem.event_phrases import Meaning
 from kschedx.model.ecosystem.injectors import INJECTOR_OF, REQUESTS, amount_annotation
+from kschedx.model.ecosystem.quota_figures import ExceededLimit, exceeded_limits
+from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.admission.pod_security import ENFORCE_LABEL
 
 _SAVED_QUOTA_FILE: Final = "saved-quota.yaml"
@@ -274,12 +278,15 @@ class QuotaExceededProposer(RefusedProposer):
                 return step
             hard = format_exact(counted_resource(refusal.resource), refusal.hard)
             before = {refusal.resource: hard}
-            after = {refusal.resource: "HIGHER_LIMIT"}
+            after = {refusal.resource: _needed_limit(refusal, evidence)}
         elif quota_requires_amounts(evidence):  # the recorded message is about such an omission
             return step
         else:
-            before = {}
-            after = {"FULL_RESOURCE": "HIGHER_LIMIT"}
+            recorded = recorded_refusal(evidence)
+            limits = exceeded_limits(recorded.text) if recorded else []
+            before = {limit.resource: limit.limited for limit in limits}
+            after = {limit.resource: _limit_from_message(limit, evidence) for limit in limits}
+            after = after or {"FULL_RESOURCE": "HIGHER_LIMIT"}
         diff = diff_of(f"ResourceQuota {self.diagnosis.name}", before, after, "spec.hard")
         return replace(step, diff=diff)
 
@@ -312,6 +319,23 @@ class QuotaExceededProposer(RefusedProposer):
         else:
             action = "Set these requests or limits in every container, or add a LimitRange"
             yield defaults_step or replace(usual_step, action=action)
+
+
+def _needed_limit(refusal: QuotaRefusal, evidence: Evidence) -> str:
+    """Return the limit with which the quota has room for the missing pods, as in spec.hard."""
+    workload = subject_of(evidence).item
+    if isinstance(workload, Workload):
+        edit = raise_quota(refusal, workload, Admission(evidence.snapshot, Release()))
+        return edit.with_room_for_rollout().hard
+    return refusal.limit_for_one_more
+
+
+def _limit_from_message(limit: ExceededLimit, evidence: Evidence) -> str:
+    """Return the limit that the missing pods need, by the figures of a recorded refusal."""
+    resource = counted_resource(limit.resource)
+    count = 1 if limit.resource == REPLICA_SETS else max(subject_of(evidence).state.missing, 1)
+    used = unbounded_amount(resource, limit.used)
+    return format_exact(resource, used + count * unbounded_amount(resource, limit.requested))
 
 
 def _recount_quota_step(quota: str, namespace: str) -> ManualStep:

@@ -46,7 +46,7 @@ from kschedx.model.cluster.claims import storage_class_name, volume_of
 from kschedx.model.cluster.clock import format_roughly
 from kschedx.model.cluster.needs import Need
 from kschedx.model.cluster.ownership import template_owner
-from kschedx.model.cluster.quotas import claim_refusals, ephemeral_claim_refusals
+from kschedx.model.cluster.quotas import QuotaRefusal, claim_refusals, ephemeral_claim_refusals
 from kschedx.model.cluster.storage_classes import usable_classes
 from kschedx.model.cluster.workload_progress import CONTROLLER_MANAGER, waits_for_first_pod
 from kschedx.model.snapshot.snapshot import key_of
@@ -178,16 +178,23 @@ class ClaimMissing(ClassDiagnosis):
             yield MeantValue("claimName", self.name, similar)
 
 
+def missing_claim_refusals(claim: str, evidence: Evidence) -> Iterator[QuotaRefusal]:
+    """Yield why quotas refuse the pod's missing claims, if their size and class are known.
+
+    They are known for a claim that comes from a template.
+    """
+    pod = evidence.pod
+    owner = template_owner(pod, evidence.snapshot)
+    if isinstance(owner, Workload) and is_from_template(claim, evidence):
+        yield from claim_refusals(owner, pod.name, evidence.snapshot)
+    yield from ephemeral_claim_refusals(pod, evidence.snapshot)
+
+
 def _full_quotas(claim: str, evidence: Evidence) -> Iterator[tuple[str, str]]:
     """Yield (name, usage in words) for each ResourceQuota that has no room for a missing claim."""
     pod = evidence.pod
     snapshot = evidence.snapshot
-    # A claim that comes from a template has a known size and class, so its admission is replayed.
-    owner = template_owner(pod, snapshot)
-    if isinstance(owner, Workload) and is_from_template(claim, evidence):
-        for refusal in claim_refusals(owner, pod.name, snapshot):
-            yield refusal.name, refusal.clause
-    for refusal in ephemeral_claim_refusals(pod, snapshot):
+    for refusal in missing_claim_refusals(claim, evidence):
         yield refusal.name, refusal.clause
 
     # A quota that is used up refuses any claim, even one of which nothing is known.
