@@ -184,6 +184,7 @@ class FixFacts(Record):
                 is_detail=row.is_detail and not _is_diff(row),
             )
             for row in self.notes
+            if not row.is_only_for_patch
         )
         return replace(self, steps=tuple(steps), notes=tuple(rows))
 

@@ -9,8 +9,13 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.advice.edits.availability import SetScalerLimits
+from kschedx.advice.edits.edit import PodEdit, Wording
+from kschedx.advice.fix import Fix
+from kschedx.advice.prices import estimate_restart
 from kschedx.advice.repetition import Repetition
+from kschedx.advice.trials.facts import is_in_rollout
 from kschedx.advice.trials.goal import Goal, SimulatedTrial
+from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.changes.verdicts.risk import Risk, RiskCode
 from kschedx.changes.verdicts.same_risk import grouped_risks, shared_clause
@@ -103,6 +108,32 @@ def added_harm_rows(
         clauses[_MAX_HARM_ROWS - 1] += f", and it adds {format_count(hidden_count, 'more risk')}"
     for index, clause in enumerate(clauses):
         yield Row(Label.HARM, clause, is_detail=index >= _MAX_HARM_ROWS, is_replayed=True)
+
+
+def early_rollout_rows(fix: Fix, tried: SimulatedTrial, wording: Wording) -> Iterator[Row]:
+    """Yield rows on the rollout that a fix starts if it patches a template before the change.
+
+    The simulation makes the edits a part of the user's change, and so has only one rollout. The
+    printed patch does not wait for that change.
+    """
+    patched = [step.edit for step in fix.steps if step.command and isinstance(step.edit, PodEdit)]
+    stored = tried.goal.workload_before(tried.owner)
+    changed = tried.goal.workload_after(tried.owner)
+    if not patched or stored is None or changed is None:
+        return
+    cluster = tried.goal.cluster
+    has_own_rollout = stored.templates != changed.templates
+    if not has_own_rollout and is_in_rollout(stored, cluster.snapshot):
+        return  # the patch only redirects a rollout that is under way
+    restart = estimate_restart(fix.edits, replace(wording, cluster=cluster))
+    if not restart.starts_rollout:
+        return
+    rows = [Row(Label.HARM, "the patch starts a rollout at once, before your change")]
+    if restart.dip and not fix.dips:
+        rows.append(restart.dip.row)
+    if restart.dip and not restart.dip.lowest and has_own_rollout:
+        rows.append(Row(Label.NOTE, "to be down only once, make this edit a part of your change"))
+    yield from (replace(row, is_only_for_patch=True) for row in rows)
 
 
 def _is_remainder_of_loss(risk: Risk, goal: Goal) -> bool:

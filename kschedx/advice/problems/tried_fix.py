@@ -35,7 +35,7 @@ from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.fix import Fix
 from kschedx.advice.prices import with_price
 from kschedx.advice.problems.same_cause import joint_fix
-from kschedx.advice.problems.trial_rows import added_harm_rows, result_rows
+from kschedx.advice.problems.trial_rows import added_harm_rows, early_rollout_rows, result_rows
 from kschedx.advice.remedies.drains.node_steps import with_drain_commands
 from kschedx.advice.repetition import Occasion, Repetition
 from kschedx.advice.trials.goal import Goal, SimulatedTrial
@@ -180,8 +180,8 @@ class TriedFix(Record, dict=True):
     def _describe_part(self, candidate: Candidate) -> Fix:
         """Return the fix for one of the other workloads with the same cause."""
         if self.tried.goal.rollout is not None:
-            return describe_candidate(candidate, self._wording)
-        fix = describe_candidate(replace(candidate, outcome=None, nodes=()), self._wording)
+            return self._describe(candidate)
+        fix = self._describe(replace(candidate, outcome=None, nodes=()))
         return replace(fix, steps=(*fix.steps, *_wait_for_rollout(fix, self.tried)))
 
     def _describe_for_own_workload(self, candidate: Candidate) -> Fix:
@@ -207,14 +207,21 @@ class TriedFix(Record, dict=True):
                 candidate = candidate.with_rows(Row(Label.NOTE, f"do this for all pods of {names}"))
             if not candidate.lasts:  # otherwise, the whole next rollout is known to complete
                 candidate = tried.with_next_rollout(candidate)
-            return describe_candidate(candidate, self._wording)
+            return self._describe(candidate)
 
         # Any other risk has its own row on the result. So the outcome is withheld from
         # `describe_candidate`, which would add the usual one.
         candidate = candidate.with_rows(*result_rows(tried), *added_harm_rows(tried))
-        fix = describe_candidate(replace(candidate, outcome=None, nodes=()), self._wording)
+        fix = self._describe(replace(candidate, outcome=None, nodes=()))
         steps = *fix.steps, *_wait_for_rollout(fix, tried)
         return replace(fix, outcome=candidate.outcome, nodes=candidate.nodes, steps=steps)
+
+    def _describe(self, candidate: Candidate) -> Fix:
+        """Return the candidate with its text, and with the rollout that its patch starts early."""
+        fix = describe_candidate(candidate, self._wording)
+        if not self._wording.new:
+            return fix  # its rows already have the rollout, since the change starts none
+        return fix.with_rows(*early_rollout_rows(fix, self.tried, self._wording))
 
     @property
     def _edits(self) -> Edits:

@@ -51,7 +51,8 @@ def _merge_equal_statements(rows: Sequence[Row]) -> list[Row]:
             _, statement = row.of_workload
             names = names_by_statement[statement]
             if len(names) > 1:
-                merged.append(Row(row.label, f"{join_all(names)} {statement}"))
+                text = f"{join_all(names)} {statement}"
+                merged.append(Row(row.label, text, is_only_for_patch=row.is_only_for_patch))
                 continue
         merged.append(row)
     return list(dict.fromkeys(merged))
