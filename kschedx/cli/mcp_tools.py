@@ -41,6 +41,17 @@ from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.changes.deploy.shell.reading import read_script
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.cli.live_cluster import add_cluster_options
+from kschedx.cli.mcp_parameters import (
+    AS_KUBECTL,
+    AddNodes,
+    BaseManifests,
+    KubectlSeconds,
+    Manifests,
+    Namespace,
+    Proof,
+    WithObjects,
+    WithoutObjects,
+)
 from kschedx.cli.mcp_server import StrictServer
 from kschedx.cli.processes import map_in_processes
 from kschedx.cli.reading import RequiredInput, apply_what_if_changes, require_nodes
@@ -67,37 +78,14 @@ _INSTRUCTIONS: Final = (
     "kschedx replays kube-scheduler on a copy of the cluster's objects. It changes nothing. "
     "Begin with `pending`, then ask `why` about a statement's `target`. "
     "Give a kubectl command of your own to `try` before you propose it. "
-    "To test other objects, ask again with `with_objects` or `without_objects`. "
+    "To test other objects, ask again with `with_objects` or `without_objects`, and for more "
+    "nodes with `add_nodes`. "
     "Read the Harm `rows` of a fix before you propose it. Each statement has a stable code and a "
     "`proof`: call the same tool with the same arguments and this proof to see the facts behind "
     "it. Commands in an answer are proposals: "
     f"show them to a person before anything runs them. {_UNTRUSTED_DATA_WARNING}"
 )
 
-# The types of the parameters that several tools have, each with its description for the agent.
-_Namespace = Annotated[str | None, Field(description="Only this namespace. Default: all.")]
-_Proof = Annotated[
-    str | None, Field(description="The proof of a statement of the last answer, to see its facts.")
-]
-_Manifests = Annotated[str, Field(description="Kubernetes manifests as YAML or JSON, not a path.")]
-_AS_KUBECTL: Final = Field(description="As the option of kubectl drain.")
-_KubectlSeconds = Annotated[
-    int, Field(description="As the option of kubectl drain, in seconds.", ge=0)
-]
-_BaseManifests = Annotated[
-    str, Field(description="The manifests that were applied last, so that removals are known.")
-]
-_WithObjects = Annotated[
-    str,
-    Field(
-        description="What if: add these objects to a copy of the cluster, or replace existing "
-        "ones. YAML or JSON, not a path."
-    ),
-]
-_WithoutObjects = Annotated[
-    list[str] | None,
-    Field(description="What if: remove these objects, each as KIND/[NAMESPACE/]NAME."),
-]
 _Scope = tuple[str | None, str | None]
 """The (namespace, target) that a tool call asks about, such as ("prod", "deploy/web")."""
 _ComputeReport = Callable[[Snapshot, Setup], BriefReport]
@@ -111,6 +99,8 @@ class _WhatIf(NamedTuple):
     """The objects to add or replace, as YAML or JSON text; empty if there are none."""
     without_objects: Sequence[str] | None
     """The objects to remove, each as KIND/[NAMESPACE/]NAME."""
+    add_nodes: Sequence[str] | None
+    """The nodes to add, each as a value of `--add-nodes`."""
     namespace: str | None = None
     """The default namespace for these objects."""
 
@@ -139,13 +129,15 @@ class Tools:
 
     def pending(
         self,
-        namespace: _Namespace = None,
+        namespace: Namespace = None,
         selector: Annotated[
             str, Field(description="Only pods with these labels, such as app=web.")
         ] = "",
-        proof: _Proof = None,
-        with_objects: _WithObjects = "",
-        without_objects: _WithoutObjects = None,
+        proof: Proof = None,
+        with_objects: WithObjects = "",
+        without_objects: WithoutObjects = None,
+        *,
+        add_nodes: AddNodes = None,
     ) -> str:
         """List all Pending and uncreated pods and stuck workloads by cause, the worst first."""
 
@@ -157,7 +149,7 @@ class Tools:
             return why(snapshot, question, setup)
 
         key = ("pending", namespace, selector)
-        what_if = _WhatIf(with_objects, without_objects, namespace)
+        what_if = _WhatIf(with_objects, without_objects, add_nodes, namespace)
         return self._answer(key, proof, ask, what_if, scope=(namespace, None))
 
     def why(
@@ -171,14 +163,15 @@ class Tools:
                 )
             ),
         ],
-        namespace: _Namespace = None,
+        namespace: Namespace = None,
         node: Annotated[
             str | None, Field(description="Explain every rule on this node instead.")
         ] = None,
-        proof: _Proof = None,
+        proof: Proof = None,
         *,
-        with_objects: _WithObjects = "",
-        without_objects: _WithoutObjects = None,
+        with_objects: WithObjects = "",
+        without_objects: WithoutObjects = None,
+        add_nodes: AddNodes = None,
     ) -> str:
         """Explain why a pod is Pending: what excludes the nodes, and which changes would help."""
 
@@ -189,17 +182,18 @@ class Tools:
             return volcano_report or why(snapshot, question, setup)
 
         key = ("why", target, namespace, node)
-        what_if = _WhatIf(with_objects, without_objects, namespace)
+        what_if = _WhatIf(with_objects, without_objects, add_nodes, namespace)
         return self._answer(key, proof, ask, what_if, scope=(namespace, target))
 
     def preempt(
         self,
         pod: Annotated[str, Field(description="POD or NAMESPACE/POD.")],
-        namespace: _Namespace = None,
-        proof: _Proof = None,
-        with_objects: _WithObjects = "",
-        without_objects: _WithoutObjects = None,
+        namespace: Namespace = None,
+        proof: Proof = None,
+        with_objects: WithObjects = "",
+        without_objects: WithoutObjects = None,
         *,
+        add_nodes: AddNodes = None,
         priority_class: Annotated[str, Field(description="Assume this PriorityClass.")] = "",
     ) -> str:
         """Show whether preemption can help a Pending pod's workload, and whom it would evict.
@@ -211,7 +205,7 @@ class Tools:
             ("preempt", question),
             proof,
             lambda snapshot, setup: preempt(snapshot, question, setup),
-            _WhatIf(with_objects, without_objects, namespace),
+            _WhatIf(with_objects, without_objects, add_nodes, namespace),
         )
 
     def simulate_upgrade(
@@ -221,7 +215,7 @@ class Tools:
             Field(description="KIND/NAME, such as sts/db. Without it and manifests: all, in turn."),
         ] = None,
         *,
-        namespace: _Namespace = None,
+        namespace: Namespace = None,
         image: Annotated[
             str | None, Field(description="New image of a container, as [CONTAINER=]IMAGE.")
         ] = None,
@@ -230,11 +224,12 @@ class Tools:
             Field(description="New requests of a container, such as main:cpu=2,memory=4Gi."),
         ] = None,
         replicas: Annotated[int | None, Field(description="New number of replicas.", ge=0)] = None,
-        manifests: _Manifests = "",
-        base: _BaseManifests = "",
-        proof: _Proof = None,
-        with_objects: _WithObjects = "",
-        without_objects: _WithoutObjects = None,
+        manifests: Manifests = "",
+        base: BaseManifests = "",
+        proof: Proof = None,
+        with_objects: WithObjects = "",
+        without_objects: WithoutObjects = None,
+        add_nodes: AddNodes = None,
     ) -> str:
         """Simulate a rollout step by step: would it get stuck, and what would help?
 
@@ -261,27 +256,30 @@ class Tools:
             )
 
         key = ("simulate_upgrade", workload, namespace, image, requests, replicas, manifests, base)
-        return self._answer(key, proof, ask, _WhatIf(with_objects, without_objects, namespace))
+        return self._answer(
+            key, proof, ask, _WhatIf(with_objects, without_objects, add_nodes, namespace)
+        )
 
     def drain(
         self,
         nodes: Annotated[list[str], Field(description="The nodes, in order.", min_length=1)],
-        ignore_daemonsets: Annotated[bool, _AS_KUBECTL] = True,
-        delete_emptydir_data: Annotated[bool, _AS_KUBECTL] = False,
-        force: Annotated[bool, _AS_KUBECTL] = False,
-        proof: _Proof = None,
+        ignore_daemonsets: Annotated[bool, AS_KUBECTL] = True,
+        delete_emptydir_data: Annotated[bool, AS_KUBECTL] = False,
+        force: Annotated[bool, AS_KUBECTL] = False,
+        proof: Proof = None,
         *,
-        disable_eviction: Annotated[bool, _AS_KUBECTL] = False,
-        pod_selector: Annotated[str, _AS_KUBECTL] = "",
-        grace_period: _KubectlSeconds | None = None,
-        timeout: _KubectlSeconds = 0,
-        skip_wait_for_delete_timeout: _KubectlSeconds = 0,
+        disable_eviction: Annotated[bool, AS_KUBECTL] = False,
+        pod_selector: Annotated[str, AS_KUBECTL] = "",
+        grace_period: KubectlSeconds | None = None,
+        timeout: KubectlSeconds = 0,
+        skip_wait_for_delete_timeout: KubectlSeconds = 0,
         stop_seconds: Annotated[
             int | None,
             Field(description="How long pods take to stop. Default: their grace period.", ge=0),
         ] = None,
-        with_objects: _WithObjects = "",
-        without_objects: _WithoutObjects = None,
+        with_objects: WithObjects = "",
+        without_objects: WithoutObjects = None,
+        add_nodes: AddNodes = None,
     ) -> str:
         """Simulate kubectl drain: do the nodes get empty, and which workloads lose Ready pods?"""
         names = tuple(dict.fromkeys(nodes))
@@ -302,20 +300,21 @@ class Tools:
             return simulate_drain(snapshot, names, setup, plan)
 
         key = ("drain", names, options, pod_selector, stop_seconds)
-        return self._answer(key, proof, ask, _WhatIf(with_objects, without_objects))
+        return self._answer(key, proof, ask, _WhatIf(with_objects, without_objects, add_nodes))
 
     def check(
         self,
-        manifests: _Manifests,
+        manifests: Manifests,
         namespace: Annotated[
             str | None,
             Field(description="For objects that state none. Default: that of the context."),
         ] = None,
-        proof: _Proof = None,
-        base: _BaseManifests = "",
+        proof: Proof = None,
+        base: BaseManifests = "",
         *,
-        with_objects: _WithObjects = "",
-        without_objects: _WithoutObjects = None,
+        with_objects: WithObjects = "",
+        without_objects: WithoutObjects = None,
+        add_nodes: AddNodes = None,
     ) -> str:
         """Check manifests before they are applied: Pending pods, stuck rollouts, evictions."""
 
@@ -328,7 +327,7 @@ class Tools:
             )
             return check(snapshot, change, setup)
 
-        what_if = _WhatIf(with_objects, without_objects, namespace)
+        what_if = _WhatIf(with_objects, without_objects, add_nodes, namespace)
         return self._answer(("check", manifests, base, namespace), proof, ask, what_if)
 
     def try_(
@@ -345,10 +344,11 @@ class Tools:
             str | None,
             Field(description="For commands that name none. Default: that of the context."),
         ] = None,
-        proof: _Proof = None,
+        proof: Proof = None,
         *,
-        with_objects: _WithObjects = "",
-        without_objects: _WithoutObjects = None,
+        with_objects: WithObjects = "",
+        without_objects: WithoutObjects = None,
+        add_nodes: AddNodes = None,
     ) -> str:
         """Show what kubectl commands would do, without running them: who loses pods, what is stuck.
 
@@ -373,7 +373,7 @@ class Tools:
             )
             return try_script(snapshot, script, setup, UpgradeOptions())
 
-        what_if = _WhatIf(with_objects, without_objects, namespace)
+        what_if = _WhatIf(with_objects, without_objects, add_nodes, namespace)
         return self._answer(("try", commands, namespace), proof, ask, what_if)
 
     def failure(
@@ -394,9 +394,10 @@ class Tools:
         out_of_service: Annotated[
             bool, Field(description="Somebody sets the taint out-of-service on them at once.")
         ] = False,
-        proof: _Proof = None,
-        with_objects: _WithObjects = "",
-        without_objects: _WithoutObjects = None,
+        proof: Proof = None,
+        with_objects: WithObjects = "",
+        without_objects: WithoutObjects = None,
+        add_nodes: AddNodes = None,
     ) -> str:
         """Simulate the loss of nodes or a zone. Without arguments, list the fragile workloads."""
 
@@ -412,7 +413,7 @@ class Tools:
             return simulate_failure(snapshot, names, setup, plan)
 
         key = ("failure", tuple(nodes or ()), selector, each, out_of_service)
-        return self._answer(key, proof, ask, _WhatIf(with_objects, without_objects))
+        return self._answer(key, proof, ask, _WhatIf(with_objects, without_objects, add_nodes))
 
     def max(
         self,
@@ -422,13 +423,14 @@ class Tools:
             Field(description="The number of replicas, or a request of a container."),
         ] = "replicas",
         *,
-        namespace: _Namespace = None,
+        namespace: Namespace = None,
         container: Annotated[
             str, Field(description="The container of the request, if there are several.")
         ] = "",
-        proof: _Proof = None,
-        with_objects: _WithObjects = "",
-        without_objects: _WithoutObjects = None,
+        proof: Proof = None,
+        with_objects: WithObjects = "",
+        without_objects: WithoutObjects = None,
+        add_nodes: AddNodes = None,
     ) -> str:
         """Find the most replicas or the largest request that evicts nothing, and that completes."""
 
@@ -437,7 +439,7 @@ class Tools:
             question = requested.question(snapshot, workload, namespace)
             return find_maximum(snapshot, question, setup, UpgradeOptions())
 
-        what_if = _WhatIf(with_objects, without_objects, namespace)
+        what_if = _WhatIf(with_objects, without_objects, add_nodes, namespace)
         return self._answer(("max", workload, of, namespace, container), proof, ask, what_if)
 
     def _require_own_cluster(self, script: Script) -> None:
@@ -470,14 +472,19 @@ class Tools:
         `scope` is the (namespace, target) that the agent asks about. Pass it only if the report
         can be computed without the cluster's nodes. Raises ToolError for any KschedxError.
         """
-        key = (key, what_if.with_objects, tuple(what_if.without_objects or ()))
+        key = (
+            key,
+            what_if.with_objects,
+            tuple(what_if.without_objects or ()),
+            tuple(what_if.add_nodes or ()),
+        )
         what_if_note = ""
         with self._one_at_a_time:
             try:
                 report = self._reports.get(key) if proof is not None else None
                 if report is None:
                     snapshot, setup = self._read_if_stale(scope or (None, None))
-                    if what_if.with_objects or what_if.without_objects:
+                    if what_if.with_objects or what_if.without_objects or what_if.add_nodes:
                         snapshot, setup, what_if_note = self._apply(what_if, snapshot, setup)
                     if scope is None:
                         require_nodes(snapshot, self._cluster.sources)
@@ -511,6 +518,7 @@ class Tools:
             what_if.with_objects,
             what_if.without_objects or (),
             default_namespace,
+            add_nodes=what_if.add_nodes or (),
         )
         snapshot = replace(
             snapshot, context_namespace=real.context_namespace, cloud_names=real.cloud_names

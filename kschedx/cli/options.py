@@ -204,6 +204,15 @@ class Sources(NamedTuple):
             help="What if: remove this object. Repeatable.",
         ),
     ] = None
+    add_nodes: Annotated[
+        list[str] | None,
+        cluster_option(
+            "--add-nodes",
+            metavar="POOL[:ZONE]=N",
+            help="What if: add N nodes to this pool, with their DaemonSet pods. A node's name in "
+            "place of POOL adds copies of that node. Repeatable.",
+        ),
+    ] = None
     complete: Annotated[
         bool,
         cluster_option(

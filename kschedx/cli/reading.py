@@ -3,7 +3,7 @@
 Nearly every command begins with `read_cluster_and_setup`. It returns a `Snapshot`, which holds the
 objects from files or from a live cluster, and a `Setup`, which holds the schedulers and their
 settings. The what-if options `--with FILE` and `--without pod/prod/low` add objects to the snapshot
-or remove some.
+or remove some, and `--add-nodes general=2` adds nodes to a pool.
 
 Most imports are inside the functions, so that importing a command stays fast.
 """
@@ -27,6 +27,7 @@ from kschedx.cli.options import AutoscalerOptions, Display, Sources
 from kschedx.cli.progress import progress_bar
 
 if TYPE_CHECKING:
+    from kschedx.answers.assumed_nodes import NodeRequest
     from kschedx.answers.setup import Setup
     from kschedx.model.api.meta import Object
     from kschedx.model.api.pod import Pod
@@ -120,6 +121,7 @@ def read_cluster_and_setup(
     scheduler_choice = _scheduler_choice(sources)
     default_namespace = namespace or live.namespace or "default"
     without = [parse_object_name(text, default_namespace) for text in sources.without or ()]
+    node_requests = _parse_node_requests(sources.add_nodes or ())
     size_limit = max_bytes(sources)
     head_start = EarlyViewBuilder(scheduler_choice)
     if assumed is not None:
@@ -174,6 +176,7 @@ def read_cluster_and_setup(
         snapshot, setup = _apply_defaults_and_set_up(
             what_if, filter(None, removed_pods), scheduler_choice
         )
+        snapshot = _with_assumed_nodes(snapshot, setup, node_requests)
         source = "" if assumed is not None else _source_name(sources, live, setup.server)
         setup = replace(setup, known_cluster=head_start.view_of(snapshot), source=source)
     setup = replace(setup, read_metrics=live.metrics_reader(base))
@@ -183,21 +186,24 @@ def read_cluster_and_setup(
         snapshot, setup = _simulate_reactions(base, what_if, snapshot, setup)
 
     garbage_collection.resume_after_reading(snapshot)
-    if not display.quiet:
-        _print_notes(snapshot, verbose=display.verbose)
-    if display.verbose:
-        _print_details(snapshot, setup)
+    _print_notes(snapshot, setup, display)
     return snapshot, setup
 
 
 def apply_what_if_changes(
-    raw: "Snapshot", sources: Sources, text: str, without: Sequence[str], namespace: str
+    raw: "Snapshot",
+    sources: Sources,
+    text: str,
+    without: Sequence[str],
+    namespace: str,
+    *,
+    add_nodes: Sequence[str] = (),
 ) -> "tuple[Snapshot, Setup]":
     """Add and remove objects as `--with` and `--without` do, without reading the cluster again.
 
     `raw` is the snapshot that `read_cluster_and_setup` has passed to `on_raw`. `text` has the
     objects to add, as YAML or JSON. `without` names the objects to remove, and `namespace` is the
-    default for both.
+    default for both. `add_nodes` has values of `--add-nodes`, besides those in `sources`.
     Raises KschedxError if the text or a name cannot be used.
     """
     from kschedx.model.api.pod import Pod
@@ -220,7 +226,32 @@ def apply_what_if_changes(
     snapshot, setup = _apply_defaults_and_set_up(
         what_if, filter(None, removed_pods), _scheduler_choice(sources)
     )
+    # `raw` lacks the nodes of `sources`, because nodes are added after the defaults.
+    node_requests = _parse_node_requests((*(sources.add_nodes or ()), *add_nodes))
+    snapshot = _with_assumed_nodes(snapshot, setup, node_requests)
     return _simulate_reactions(raw, what_if, snapshot, setup)
+
+
+def _parse_node_requests(texts: Sequence[str]) -> "list[NodeRequest]":
+    """Parse the values of --add-nodes. Raises UsageError for one that has the wrong form."""
+    if not texts:
+        return []
+    from kschedx.answers.assumed_nodes import NodeRequest
+
+    return [NodeRequest.parse(text) for text in texts]
+
+
+def _with_assumed_nodes(
+    snapshot: "Snapshot", setup: "Setup", requests: "Sequence[NodeRequest]"
+) -> "Snapshot":
+    """Return the snapshot with the nodes of --add-nodes. It must already have its defaults."""
+    if not requests:
+        return snapshot
+    from kschedx.answers.assumed_nodes import with_assumed_nodes
+
+    # The size and the taints of a node cannot be copied from pasted text that lacks them.
+    _require_whole_objects(snapshot)
+    return with_assumed_nodes(setup.view_of(snapshot, setup.scheduler), requests).snapshot
 
 
 def _simulate_reactions(
@@ -246,7 +277,8 @@ def _source_name(sources: Sources, live: LiveCluster, server: "Release") -> str:
     name = printable(join_names(files) or live.access.target.shown)
     if server.unsupported_version:
         name += f" (untested Kubernetes {server.unsupported_version}, replayed as {server.version})"
-    return f"{name}, with your changes" if sources.with_files or sources.without else name
+    has_changes = sources.with_files or sources.without or sources.add_nodes
+    return f"{name}, with your changes" if has_changes else name
 
 
 def _apply_defaults_and_set_up(
@@ -488,10 +520,13 @@ def _scheduler_choice(sources: Sources) -> "SchedulerChoice":
     return SchedulerChoice(sources.scheduler, sources.k8s_version, gates, configuration, path or "")
 
 
-def _print_notes(snapshot: "Snapshot", *, verbose: bool) -> None:
-    for note in snapshot.notes:
-        if verbose or note not in snapshot.minor_notes:
+def _print_notes(snapshot: "Snapshot", setup: "Setup", display: Display) -> None:
+    """Print the notes on the input: none with --quiet, and also the details with --verbose."""
+    for note in () if display.quiet else snapshot.notes:
+        if display.verbose or note not in snapshot.minor_notes:
             print(f"note: {printable(note)}", file=sys.stderr)  # noqa: T201
+    if display.verbose:
+        _print_details(snapshot, setup)
 
 
 def _print_details(snapshot: "Snapshot", setup: "Setup") -> None:

@@ -347,6 +347,18 @@ def test_every_tool_answers_about_a_changed_copy(tool: str) -> None:
     assert again == real
 
 
+@pytest.mark.parametrize("tool", EVERY_TOOL)
+def test_every_tool_says_which_new_nodes_it_assumes(tool: str) -> None:
+    given = EVERY_TOOL[tool]
+
+    changed, real = answers(
+        "example:pending", [(tool, given | {"add_nodes": ["12cpu=2"]}), (tool, given)]
+    )
+
+    assert "assuming 2 new nodes in pool 12cpu" in json.loads(changed[1])["whatIf"]
+    assert "whatIf" not in real[1]
+
+
 def test_what_if_has_the_answer_of_the_command_line(tmp_path: Path) -> None:
     (file := tmp_path / "node.yaml").write_text(LARGE_NODE)
     options = "--with", str(file), "--without", "node/worker-2", "-o", "json"
@@ -380,6 +392,8 @@ def test_what_if_reads_no_file_and_explains_bad_text(tmp_path: Path) -> None:
         ({"with_objects": SECRET}, "empty-snapshot"),
         ({"without_objects": [str(file)]}, "unknown-kind"),
         ({"without_objects": ["node/worker-9"]}, "no-such-object"),
+        ({"add_nodes": ["large=1"]}, "no-such-pool"),
+        ({"add_nodes": ["12cpu"]}, "bad-node-request"),
     ]
 
     got = answers("example:pending", [("pending", idea) for idea, _ in ideas])

@@ -249,12 +249,10 @@ class AddNode(Edit):
             return ""
         action = self._describe_growth(additions, wording)
         count_by_zone = _count_by_zone(additions)
+        zones = describe_zones(count_by_zone)
         if len(count_by_zone) == 1 or "" in count_by_zone:
-            return f"{action}{_zone_clause(min(count_by_zone))}{self._label_clause(wording)}"
-        shares = ", ".join(
-            f"{count_by_zone[zone]}{_zone_clause(zone)}" for zone in sorted(count_by_zone)
-        )
-        return f"{action}{self._label_clause(wording)}: {shares}"
+            return f"{action}{zones}{self._label_clause(wording)}"
+        return f"{action}{self._label_clause(wording)}{zones}"
 
     def _describe_in_zones(self, others: Sequence[Self], wording: Wording) -> str:
         """Describe the same new kind of node in several zones; empty if the kinds differ."""
@@ -453,7 +451,11 @@ class AddNode(Edit):
             yield Row(Label.NOTE, f"it takes {self.count_at_once} nodes if they join all at once")
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
-        return cluster.with_objects(_within_quotas(self.objects(self.names, cluster), cluster))
+        return self.add_named_nodes(self.names, cluster)
+
+    def add_named_nodes(self, names: Iterable[str], cluster: ClusterView) -> ClusterView:
+        """Return the cluster with a new node for each name."""
+        return cluster.with_objects(_within_quotas(self.objects(names, cluster), cluster))
 
     def empty_node(self, cluster: ClusterView) -> NodeView:
         """Return a new node with only its DaemonSet and static pods. `cluster` is not changed."""
@@ -565,6 +567,14 @@ def _zone_clause(zone: str) -> str:
     if zone.startswith(NEW_DOMAIN_PREFIX):
         return " in a new zone"
     return f" in zone {zone}" if zone else ""
+
+
+def describe_zones(count_by_zone: Mapping[str, int]) -> str:
+    """Return where new nodes are, such as " in zone a" or ": 2 in zone a, 1 in zone b"."""
+    if len(count_by_zone) == 1 or "" in count_by_zone:
+        return _zone_clause(min(count_by_zone))
+    shares = (f"{count}{_zone_clause(zone)}" for zone, count in sorted(count_by_zone.items()))
+    return f": {', '.join(shares)}"
 
 
 def had_node_in_zone_of_volume(edit: AddNode, wording: Wording) -> bool:

@@ -259,7 +259,7 @@ class Snapshot(Record):
     assumed_nodes: int = 0
     """For the cluster that `check --no-cluster` invents, the nodes per type; 0 for a real one."""
     has_what_if_changes: bool = False
-    """Whether `--with` or `--without` added or removed objects.
+    """Whether `--with`, `--without` or `--add-nodes` added or removed objects.
 
     If so, the scheduler messages recorded in the snapshot may no longer apply.
     """

@@ -209,5 +209,5 @@ def test_recorded_message_is_not_compared_after_what_if_changes() -> None:
     agreement = compare_with_recorded(pod_with(unscheduled(CPU)), fits)
 
     assert agreement.status is AgreementStatus.NOT_COMPARABLE
-    assert agreement.difference == "recorded without the changes of --with and --without"
+    assert agreement.difference == "recorded without your changes"
     assert compare_with_recorded(pod_with(unscheduled(CPU)), alike).status is AgreementStatus.AGREES

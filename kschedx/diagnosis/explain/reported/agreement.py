@@ -172,7 +172,7 @@ def compare_with_recorded(pod: Pod, replayed: ReplayedResult) -> Agreement:
     status, difference = _compare_condition(condition, replayed)
     if replayed.has_what_if_changes and status is AgreementStatus.DIFFERS:
         status = AgreementStatus.NOT_COMPARABLE
-        difference = "recorded without the changes of --with and --without"
+        difference = "recorded without your changes"
     # Each version has other words, or none, for the nodes that are not a DaemonSet pod's own.
     ignored = f"{PINNED_REASON}|{SELECTOR_REASON}" if is_one_per_node(pod) else ""
     same_reasons = False

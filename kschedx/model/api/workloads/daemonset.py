@@ -10,6 +10,7 @@ Upstream: api/apps/v1, pkg/apis/apps/validation/validation.go (v1.35.4).
 from collections.abc import Iterator
 from typing import ClassVar, Self
 
+from kschedx.base.record import replace
 from kschedx.model.api.meta import IntOrString, LabelSelector, Struct
 from kschedx.model.api.numbers import Int32, Int64, scaled_value
 from kschedx.model.api.pod import Pod, PodTemplate
@@ -160,3 +161,16 @@ class DaemonSet(Rollable, frozen=True, kw_only=True):
             if int_or_percent(rolling.max_unavailable) and int_or_percent(rolling.max_surge):
                 why = f"needs maxUnavailable 0, but that is {rolling.max_unavailable}"
                 yield InvalidField(f"{field}.rollingUpdate.maxSurge", why)
+
+    def with_more_ready_pods(self, count: int) -> Self:
+        """Return the DaemonSet with a status that counts its Ready pods on `count` new nodes."""
+        old = self.status
+        status = replace(
+            old,
+            desired_number_scheduled=old.desired_number_scheduled + count,
+            current_number_scheduled=old.current_number_scheduled + count,
+            number_ready=old.number_ready + count,
+            updated_number_scheduled=old.updated_number_scheduled + count,
+            number_available=old.number_available + count,
+        )
+        return replace(self, status=status)
