@@ -10,7 +10,8 @@ from collections.abc import Iterator, Sequence
 from itertools import count, islice
 from typing import Final, Self
 
-from kschedx.advice.edits.added_nodes import AddNode, describe_zones
+from kschedx.advice.edits.added_nodes import AddNode
+from kschedx.advice.edits.node_words import describe_zones
 from kschedx.advice.remedies.new_nodes.models import node_like
 from kschedx.base.errors import KschedxError, UsageError
 from kschedx.base.record import Record, replace

@@ -15,10 +15,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, Self
 
 from kschedx.advice.edits.accept_new_pool import AcceptNewPool
-from kschedx.advice.edits.added_nodes import NEW_DOMAIN_PREFIX, AddNode, had_node_in_zone_of_volume
+from kschedx.advice.edits.added_nodes import AddNode, had_node_in_zone_of_volume
 from kschedx.advice.edits.cloud_pools import CloudPool, lookup_rows
 from kschedx.advice.edits.edit import Step, Wording
 from kschedx.advice.edits.moves import replicas
+from kschedx.advice.edits.node_words import NEW_DOMAIN_PREFIX
 from kschedx.advice.edits.required_labels import required_label_keys
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, cached_property, replace

@@ -15,10 +15,11 @@ from itertools import zip_longest
 from typing import Final
 
 from kschedx.advice.commands.new_pools import NewPool, can_join_existing_pool, with_machine_set
-from kschedx.advice.edits.added_nodes import NEW_DOMAIN_PREFIX, AddNode
+from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.autoscaler import AddNodeGroup
 from kschedx.advice.edits.cloud_pools import CloudPool
 from kschedx.advice.edits.edit import Edits, Step, Wording, remedy_kind_of
+from kschedx.advice.edits.node_words import NEW_DOMAIN_PREFIX
 from kschedx.advice.edits.nodes import LabelNode
 from kschedx.advice.kubectl.pool_growth import PoolResize
 from kschedx.advice.remedy_kinds import RemedyKind
@@ -100,7 +101,7 @@ def _with_resize_command(
     step: Step, edit: AddNode, pool_edits: Sequence[AddNode], wording: Wording
 ) -> _StepAndRows:
     """Give the step the command that grows an existing pool by the nodes of all `pool_edits`."""
-    additions = [pool_edit.added_nodes(wording) for pool_edit in pool_edits]
+    additions = [part for other in pool_edits for part in other.added_nodes_by_zone(wording)]
     growth = edit.growth(additions, wording)
     count = sum(addition.count for addition in additions)
     pool = CloudPool.of(
@@ -108,8 +109,8 @@ def _with_resize_command(
     )
     # `growth.group` is set only if Cluster Autoscaler manages the pool. A higher maximum does not
     # help if the autoscaler adds no node for these pods, or if the maximum is high enough already.
-    raises_minimum = bool(growth.group) and (
-        edit.needs_higher_minimum or growth.limit <= growth.maximum
+    raises_minimum = bool(growth.group) and not growth.only_raises_maximum(
+        needs_higher_minimum=edit.needs_higher_minimum
     )
     # With `count_at_once`, the nodes must join one at a time, which one command cannot ensure.
     if pool is None or edit.count_at_once:
@@ -132,7 +133,7 @@ def _with_resize_command(
             # The note is only for --details: if the option is needed, the cloud says so.
             note = f"if the group's maximum is lower, append {maximum_option}"
             rows.append(Row(Label.NOTE, note, is_detail=True))
-    if growth.added > count:
+    if growth.added > count:  # as in a zone that is down, where no new node is simulated
         note = f"GKE gives each zone that size, and so adds {growth.added} nodes"
         rows.append(Row(Label.NOTE, note))
     return step, rows
@@ -171,6 +172,8 @@ def _with_unknown_size(
     elif pool.kind.cloud is GOOGLE:
         zone_count = len(wording.target_pools.all_pools.by_node[edit.copied_node].zones) or 1
         count_per_zone = count if edit.added_nodes(wording).zone else math.ceil(count / zone_count)
+        if edit.zone_counts:  # the largest zone gets the fewest
+            count_per_zone = min(in_zone for _, in_zone in edit.zone_counts)
         size = f"the most nodes in one zone, plus {count_per_zone}"
         if zone_count > 1:
             size += ". GKE gives each zone that size"

@@ -11,9 +11,17 @@ Cluster Autoscaler, or None if none is known. An empty zone means that any zone 
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from operator import itemgetter
 from typing import ClassVar, Final, Self
 
 from kschedx.advice.edits.edit import NODE_OWNER, Cost, Edit, Wording
+from kschedx.advice.edits.node_words import (
+    ROUND_AMOUNTS,
+    describe_least_size,
+    describe_zone,
+    describe_zones,
+    pop_machine_labels,
+)
 from kschedx.advice.edits.required_labels import needs_zone, required_label_keys
 from kschedx.advice.kubectl.pool_growth import PoolResize
 from kschedx.advice.remedy_kinds import RemedyKind
@@ -25,7 +33,7 @@ from kschedx.model.api.node import Node, Taint
 from kschedx.model.api.optional import RESOURCE_SLICE
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import ResourceQuota
-from kschedx.model.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, format_exact, show_amount
+from kschedx.model.api.quantity import CPU, MEMORY, format_exact, show_amount
 from kschedx.model.cluster.claims import (
     bound_volumes,
     satisfies_volume_affinity,
@@ -59,11 +67,7 @@ from kschedx.model.ecosystem.node_kinds import (
 )
 from kschedx.model.ecosystem.taints import CONTROL_PLANE, LEAVING
 
-NEW_DOMAIN_PREFIX: Final = "another-than-"
-"""The prefix of a made-up label value for a new zone or other domain: "another-than-zone-a"."""
 _NEW_NODE_PREFIX: Final = "new-like"
-_ROUND_AMOUNTS: Final = {CPU: 1000, MEMORY: 1 << 30, EPHEMERAL_STORAGE: 1 << 30}
-"""The steps to which the size of a new node is rounded up: whole cores, and whole Gi."""
 
 
 def is_new_node(name: str) -> bool:
@@ -111,6 +115,8 @@ class AddNode(Edit):
     as_worker: bool = False
     """Whether the new node is a worker that is copied from a control plane node."""
     count: int = 1
+    zone_counts: tuple[tuple[str, int], ...] = ()
+    """How many of the `count` nodes each zone gets, if the cloud grows all zones of the pool."""
     count_at_once: int = 0
     """How many nodes it takes if they join all at once, if that is more than `count`; else 0."""
     in_zone: bool = False
@@ -156,10 +162,28 @@ class AddNode(Edit):
         return replace(self, larger_resources=tuple(room))
 
     def milder_versions(self) -> list[Self]:
+        if self.zone_counts:
+            fewest = min(count for _, count in self.zone_counts)
+            return [self._with_more_in_each_zone(more) for more in range(1 - fewest, 0)]
         return [replace(self, count=count) for count in range(1, self.count)]
 
     def for_more_pods(self, pods: int) -> Self:
+        if self.zone_counts:  # all these pods may need the same zone
+            return self._with_more_in_each_zone(pods)
         return replace(self, count=self.count + pods, count_at_once=0)
+
+    def in_zones(self, counts: Mapping[str, int]) -> Self:
+        """Return this edit with that many nodes in each zone of the pool."""
+        return replace(self, zone_counts=tuple(counts.items()), count=sum(counts.values()))
+
+    def _with_more_in_each_zone(self, more: int) -> Self:
+        return self.in_zones({zone: count + more for zone, count in self.zone_counts})
+
+    def _zone_by_name(self) -> dict[str, str]:
+        """Return each new node's zone from `zone_counts`. The zones take turns."""
+        turns = [(turn, zone) for zone, count in self.zone_counts for turn in range(count)]
+        turns.sort(key=itemgetter(0))
+        return dict(zip(self.names, (zone for _, zone in turns), strict=False))
 
     def provider_taints(self, like: Node) -> tuple[Taint, ...]:
         """Return the taints that the cloud provider adds to a node with the new node's labels."""
@@ -235,20 +259,30 @@ class AddNode(Edit):
         pool = wording.target_pools.all_pools.by_node[self.copied_node]
         return AddedNodes(self.count, pool.name, zone, machine_type(like.node))
 
+    def added_nodes_by_zone(self, wording: Wording) -> list[AddedNodes]:
+        """Return `added_nodes`, split by zone if the cloud grows all zones of the pool."""
+        added = self.added_nodes(wording)
+        shares = ((zone, count) for zone, count in sorted(self.zone_counts) if count)
+        return [replace(added, count=count, zone=zone) for zone, count in shares] or [added]
+
     def describe(self, wording: Wording) -> str:
         if self.needs_new_pool:
-            return self._describe_new_kind(wording, _zone_clause(self.added_nodes(wording).zone))
+            return self._describe_new_kind(wording, describe_zone(self.added_nodes(wording).zone))
         action = self.describe_together((), wording)
         return f"{action}, one at a time" if self.count_at_once else action
 
     def describe_together(self, others: Sequence[Self], wording: Wording) -> str:
-        additions = [edit.added_nodes(wording) for edit in (self, *others)]
+        additions = [part for edit in (self, *others) for part in edit.added_nodes_by_zone(wording)]
         if self.needs_new_pool:
             return self._describe_in_zones(others, wording)
         if len({(part.pool, part.machine_type) for part in additions}) > 1:
             return ""
         action = self._describe_growth(additions, wording)
         count_by_zone = _count_by_zone(additions)
+        if len(self.zone_counts) > 1 and not others:
+            pool_zones = wording.target_pools.all_pools.by_node[self.copied_node].zones
+            if count_by_zone == dict.fromkeys(pool_zones, additions[0].count):
+                return f"{action}, {additions[0].count} in each zone{self._label_clause(wording)}"
         zones = describe_zones(count_by_zone)
         if len(count_by_zone) == 1 or "" in count_by_zone:
             return f"{action}{zones}{self._label_clause(wording)}"
@@ -344,7 +378,7 @@ class AddNode(Edit):
         like = wording.cluster.nodes[self.copied_node]
         labels = dict(self.labels)
         labels.pop(ZONE, None)
-        pool_phrase, needs = _pop_machine_labels(labels)
+        pool_phrase, needs = pop_machine_labels(labels)
         is_resized = any(name in (CPU, MEMORY) for name, _ in self.larger_resources)
         sizes = dict(self.larger_resources)
         # Only "like n1" implies all else that the copied node has. Other sentences must spell out
@@ -357,7 +391,7 @@ class AddNode(Edit):
         if pool_phrase or self.untainted:
             sizes = self._large_requests(wording, like) | sizes
         if sizes:
-            needs.append(_describe_least_size(sizes))
+            needs.append(describe_least_size(sizes))
         needs += [f"the label {key}={value}" for key, value in labels.items()]
 
         with_needs = f" with {join_all(needs)}" if needs else ""
@@ -470,12 +504,14 @@ class AddNode(Edit):
         if self.as_worker:  # it runs no copy of the control plane's static pods
             other_pods = (view for view in like.pods if not _is_static(view.pod))
             like = NodeView(like.node, tuple(other_pods))
+        zone_by_name = self._zone_by_name() if self.zone_counts else {}
         for name in names:
+            in_zone = self.for_zone(zone_by_name[name]) if name in zone_by_name else self
             node = clone_node(like.node, name, per_node)
             taints = () if self.untainted else node.spec.taints
             node = replace(
                 node,
-                metadata=replace(node.metadata, labels=self._new_labels(node)),
+                metadata=replace(node.metadata, labels=in_zone._new_labels(node)),
                 spec=replace(node.spec, taints=(*taints, *self.provider_taints(like.node))),
             )
             for resource, amount in self.larger_resources:
@@ -525,56 +561,13 @@ def _is_static(pod: Pod) -> bool:
 
 
 def _round_up(resource: str, amount: int) -> int:
-    step = _ROUND_AMOUNTS.get(resource, 1)
+    step = ROUND_AMOUNTS.get(resource, 1)
     return amount + -amount % step
 
 
 def _count_by_zone(parts: Sequence[AddedNodes]) -> Counter[str]:
     """Count the new nodes by zone. The key "" has those that may be in any zone."""
     return Counter(part.zone for part in parts for _ in range(part.count))
-
-
-def _pop_machine_labels(labels: dict[str, str]) -> tuple[str, list[str]]:
-    """Move the OS, node pool and hardware labels out of `labels`, and return them in words.
-
-    An example is ("Linux node pool", ["arm64 processors"]). Both are empty without such labels.
-    """
-    systems = [labels.pop(key).capitalize() for key in OS_LABELS if key in labels]
-    names = [f"named {labels.pop(key)}" for key in POOL_LABELS if key in labels]
-    traits = [text.format(labels.pop(key)) for key, text in MACHINE_LABELS.items() if key in labels]
-    pool = " ".join([*systems[:1], "node pool", *names[:1]])
-    if not (systems or names or traits):
-        return "", []
-    return pool, list(dict.fromkeys(traits))
-
-
-def _describe_least_size(sizes: Mapping[str, int]) -> str:
-    """Return a phrase such as "at least 4 cpu and 2 GPUs allocatable"."""
-    amounts = join_all([_format_amount(resource, amount) for resource, amount in sizes.items()])
-    # The kubelet reserves some cpu, memory and storage, so the machine must be larger than that.
-    suffix = " allocatable" if sizes.keys() & _ROUND_AMOUNTS.keys() else ""
-    return f"at least {amounts}{suffix}"
-
-
-def _format_amount(resource: str, value: int) -> str:
-    """Return an amount with its resource, such as "4 cpu" or "2 GPUs"."""
-    if resource.endswith("/gpu"):
-        return format_count(value, "GPU")
-    return f"{format_exact(resource, value)} {resource}"
-
-
-def _zone_clause(zone: str) -> str:
-    if zone.startswith(NEW_DOMAIN_PREFIX):
-        return " in a new zone"
-    return f" in zone {zone}" if zone else ""
-
-
-def describe_zones(count_by_zone: Mapping[str, int]) -> str:
-    """Return where new nodes are, such as " in zone a" or ": 2 in zone a, 1 in zone b"."""
-    if len(count_by_zone) == 1 or "" in count_by_zone:
-        return _zone_clause(min(count_by_zone))
-    shares = (f"{count}{_zone_clause(zone)}" for zone, count in sorted(count_by_zone.items()))
-    return f": {', '.join(shares)}"
 
 
 def had_node_in_zone_of_volume(edit: AddNode, wording: Wording) -> bool:

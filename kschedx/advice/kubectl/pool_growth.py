@@ -47,6 +47,13 @@ class PoolResize(Record):
         """The new size in the unit of `minimum` and `maximum`: for all zones, or for each."""
         return self.size * self.zones if self.has_total_limits else self.size
 
+    def only_raises_maximum(self, *, needs_higher_minimum: bool) -> bool:
+        """Return whether the fix sets no size, but leaves it to the autoscaler to add the nodes.
+
+        `needs_higher_minimum` says that the autoscaler adds no node for the pods in question.
+        """
+        return bool(self.group) and self.limit > self.maximum and not needs_higher_minimum
+
     @classmethod
     def of(cls, pool: Pool, more: Mapping[str, int], cluster: ClusterView) -> Self:
         """Compute the resize that adds nodes to a pool.
@@ -81,13 +88,8 @@ class PoolResize(Record):
     @classmethod
     def _of_gke_pool(cls, pool: Pool, more: Mapping[str, int], cluster: ClusterView) -> Self:
         """Compute the resize of a GKE pool, whose zones all get the same size."""
-        zone_sizes = Counter(cluster.nodes[name].labels.get(ZONE, "") for name in pool.nodes)
+        zone_sizes = gke_zone_sizes(pool, cluster)
         groups = [group for group in (*pool.groups, *pool.empty_zones) if group.statuses]
-        for group in groups:
-            if group.zone:  # its target also counts the nodes that are on order
-                zone_sizes[group.zone] = max(
-                    zone_sizes[group.zone], total_target_size(group.statuses)
-                )
         now = zone_sizes.total()
 
         size = -(-(now + sum(more.values())) // len(zone_sizes))  # the average, rounded up
@@ -121,3 +123,12 @@ class PoolResize(Record):
             maximum=maximum,
             has_total_limits=bool(total_maximum),
         )
+
+
+def gke_zone_sizes(pool: Pool, cluster: ClusterView) -> Counter[str]:
+    """Count the nodes in each zone of a GKE pool, including those that are on order."""
+    sizes = Counter(cluster.nodes[name].labels.get(ZONE, "") for name in pool.nodes)
+    for group in (*pool.groups, *pool.empty_zones):
+        if group.statuses and group.zone:
+            sizes[group.zone] = max(sizes[group.zone], total_target_size(group.statuses))
+    return sizes

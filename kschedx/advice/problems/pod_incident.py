@@ -14,6 +14,7 @@ from typing import Final
 
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import Edit, Edits, PodEdit, are_supported
+from kschedx.advice.edits.whole_resizes import with_whole_resizes
 from kschedx.advice.harm import forbidden_reason
 from kschedx.advice.remedies.autoscaler.pools import adds_autoscaled_node
 from kschedx.advice.remedies.autoscaler.remedy import adapt_to_autoscaler
@@ -155,7 +156,12 @@ class PodIncident(Incident):
         # to blame is harmless, even if that edit does harm otherwise.
         comparable = (fix for fix in self.fixes if bool(fix.harm) == bool(candidate.harm))
         if all(candidate.edits != fix.edits for fix in comparable):
-            add_to_fixes(adapt_to_autoscaler(candidate, self._evidence.scale_up), self.fixes)
+            adapted = adapt_to_autoscaler(candidate, self._evidence.scale_up)
+            # A higher minimum comes with a resize, which may add more nodes than the pods need.
+            edits = with_whole_resizes(adapted.edits, self.cluster, self.pod)
+            if adapted.outcome and edits != adapted.edits:
+                adapted = self.tested(replace(adapted, edits=edits))
+            add_to_fixes(adapted, self.fixes)
 
 
 class NewPodIncident(PodIncident):

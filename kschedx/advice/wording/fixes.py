@@ -106,7 +106,10 @@ def _of_edits(fix: Fix, wording: Wording) -> Fix:
         steps=tuple(lasting.step for lasting in lasting_steps),
         diffs=tuple(chain(*diffs.values())),
         added_nodes=tuple(
-            edit.added_nodes(wording) for edit in fix.edits if isinstance(edit, AddNode)
+            part
+            for edit in fix.edits
+            if isinstance(edit, AddNode)
+            for part in edit.added_nodes_by_zone(wording)
         ),
     )
     action, action_notes = _describe_action(fix, wording)

@@ -1,4 +1,4 @@
-"""Small clusters on AWS, GKE and OpenShift, with the status of Cluster Autoscaler."""
+"""Small clusters on AWS, Azure, GKE and OpenShift, with the status of Cluster Autoscaler."""
 
 import json
 
@@ -25,6 +25,12 @@ def node(name, labels=(), provider_id="", taints=()):
 
 def aws(labels=EKS, **more):
     return node("n1", labels, "aws:///eu-west-1a/i-0abc", **more)
+
+
+def azure(name="n1", pool="web", labels=(), group="mc_shop_prod_westus2"):
+    place = f"azure:///subscriptions/s-1/resourceGroups/{group}/providers/x/{name}"
+    own = {"kubernetes.azure.com/agentpool": pool, REGION: "westus2"}
+    return node(name, own | dict(labels), place)
 
 
 def annotated(name, annotations):

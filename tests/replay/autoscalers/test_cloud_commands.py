@@ -16,10 +16,10 @@ from tests.model.snapshot.live.listing_server import ListingServer
 from tests.replay.autoscalers.cloud_clusters import (
     EKS,
     NOW,
-    REGION,
     ZONE,
     annotated,
     aws,
+    azure,
     gke,
     node,
     openshift,
@@ -48,12 +48,6 @@ MANAGEMENT = "kubectl --context=MANAGEMENT_CONTEXT"
 MD = "machinedeployment.cluster.x-k8s.io md-0 -n default"
 LIMIT = "cluster.x-k8s.io/cluster-api-autoscaler-node-group"
 TYPE = "node.kubernetes.io/instance-type"
-
-
-def azure(name="n1", pool="web", labels=(), group="mc_shop_prod_westus2"):
-    place = f"azure:///subscriptions/s-1/resourceGroups/{group}/providers/x/{name}"
-    own = {"kubernetes.azure.com/agentpool": pool, REGION: "westus2"}
-    return node(name, own | dict(labels), place)
 
 
 def azure_machine(name, size):

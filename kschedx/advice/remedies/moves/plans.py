@@ -12,6 +12,7 @@ from typing import Final
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.edit import Edits, apply_all
+from kschedx.advice.edits.whole_resizes import with_whole_resizes
 from kschedx.advice.fix import MoveOutcome
 from kschedx.advice.remedies.moves.search import MovePlan, MoveSearch
 from kschedx.advice.remedies.new_nodes.models import node_like
@@ -133,7 +134,8 @@ class MoveSolver(Record):
             return  # The user cannot add a node by hand.
         if new_node := node_like(cluster.nodes[pinned_node]):
             for extra_nodes in range(_MAX_NEW_NODES):
-                yield pods[:1], (new_node.for_more_pods(extra_nodes),)
+                new_nodes = (new_node.for_more_pods(extra_nodes),)
+                yield pods[:1], with_whole_resizes(new_nodes, cluster, pods[0].pod)
 
     def _search(
         self, pods: Sequence[PodView], new_nodes: Edits, outcomes: OutcomeSimulator | None

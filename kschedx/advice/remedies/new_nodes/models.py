@@ -9,8 +9,9 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
-from kschedx.advice.edits.added_nodes import NEW_DOMAIN_PREFIX, AddNode
+from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.edit import Edit, Edits
+from kschedx.advice.edits.node_words import NEW_DOMAIN_PREFIX
 from kschedx.advice.edits.nodes import can_set_label
 from kschedx.advice.edits.placement import AddToleration, needs_devices
 from kschedx.advice.edits.required_labels import needs_zone

@@ -15,6 +15,7 @@ from kschedx.advice.edits.edit import Edit, Edits
 from kschedx.advice.edits.moves import MovePod
 from kschedx.advice.edits.nodes import Uncordon
 from kschedx.advice.edits.required_labels import needs_zone
+from kschedx.advice.edits.whole_resizes import with_whole_resizes
 from kschedx.advice.remedies.autoscaler.node_groups import raise_group_maxima
 from kschedx.advice.remedies.autoscaler.pools import (
     adds_autoscaled_node,
@@ -78,7 +79,8 @@ class RoomSearch(Record, dict=True):
             if ending.is_solved:
                 # The doubling may have added too many nodes.
                 edits = minimize_amounts(edits, lambda fewer: self.simulate(fewer).is_solved)
-                return tuple(self._tie_to_zone_if_needed(edit, edits) for edit in edits)
+                edits = tuple(self._tie_to_zone_if_needed(edit, edits) for edit in edits)
+                return with_whole_resizes(edits, self.cluster)
             edits = self._add_room(edits, ending)
             if not edits:
                 break
@@ -91,6 +93,9 @@ class RoomSearch(Record, dict=True):
         """
         if not isinstance(edit, AddNode) or edit.in_zone:
             return edit
+        if self.lost_zones:
+            # The fix has to name the zone, so that the nodes are not added in the one that fails.
+            return replace(edit, in_zone=True)
         cluster = self.cluster
         model_nodes = (cluster.nodes[name] for name in self.nodes_to_copy if name in cluster.nodes)
         pods = (view.pod for node in model_nodes for view in node.pods)
@@ -99,7 +104,7 @@ class RoomSearch(Record, dict=True):
             return edit
         pool_zones = set(TargetPools(zonal_pod, cluster).all_pools.by_node[edit.copied_node].zones)
         own_zone = cluster.nodes[edit.copied_node].labels.get(ZONE)
-        for zone in sorted(pool_zones - {own_zone, *self.lost_zones}):
+        for zone in sorted(pool_zones - {own_zone}):
             if not self.simulate(_swap_edit(edits, edit, edit.for_zone(zone))).is_solved:
                 return replace(edit, in_zone=True)
         return edit

@@ -22,7 +22,6 @@ from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.incident import Incident, Proposal
 from kschedx.advice.trials.places import would_be_shown
 from kschedx.advice.trials.search import Trial
-from kschedx.base.record import replace
 from kschedx.model.cluster.ownership import workload_kind
 from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.cluster.views import ClusterView
@@ -64,11 +63,6 @@ def propose_nodes_before_change(goal: Goal) -> Iterator[Trial]:
         edits = search.find()
         if not edits and (narrower_search := room_search_for(goal, for_others_too=False)):
             edits = narrower_search.find()
-        if goal.run.world.lost_zones:
-            # The fix has to name the zone, so that the nodes are not added in the one that fails.
-            edits = tuple(
-                replace(edit, in_zone=True) if isinstance(edit, AddNode) else edit for edit in edits
-            )
         yield Trial(edits, is_exact=True)
     # The caller has tested the trial above by now, and has put it in `goal.working` if it works.
     if not goal.working_fixes and goal.rollout is not None:

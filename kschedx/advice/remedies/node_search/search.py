@@ -23,6 +23,7 @@ from kschedx.advice.edits.edit import Edit, Edits, apply_all, are_supported
 from kschedx.advice.edits.nodes import LabelNode, Uncordon
 from kschedx.advice.edits.placement import AddToleration
 from kschedx.advice.edits.priority import RaisePriority
+from kschedx.advice.edits.whole_resizes import with_whole_resizes
 from kschedx.advice.edits.workloads import ReduceReplicas, SetStrategy
 from kschedx.advice.fix import Fixes
 from kschedx.advice.harm import forbidden_reason, is_deep_cut
@@ -378,6 +379,7 @@ class _PodSolver(Solver[Trial]):
         """Return the fix with as many new nodes as all waiting pods need, and with its outcome."""
         if AddNode.code in fix.codes:
             fix = self._with_nodes_for_all_waiting(fix)
+            fix = replace(fix, edits=with_whole_resizes(fix.edits, self.cluster, self.pod))
         outcomes = self.hints.outcomes
         may_grow = bool(self.hints.oversized_resources) or ReduceReplicas.code in fix.codes
         if outcomes is None:

@@ -27,6 +27,7 @@ from kschedx.advice.edits.queues import (
     RaiseWeight,
     SuspendJob,
 )
+from kschedx.advice.edits.whole_resizes import with_whole_resizes
 from kschedx.advice.harm import forbidden_reason, group_prices, groups_that_lose, prices_of
 from kschedx.advice.remedies.new_nodes.models import node_like
 from kschedx.advice.remedies.node_search.edit_sets import edits_against_cause
@@ -94,7 +95,8 @@ class GroupSolver(Solver[Trial]):
         return fixes
 
     def trials(self) -> Iterator[Trial]:
-        return map(Trial, dict.fromkeys(filter(None, self._edit_sets())))
+        for edits in dict.fromkeys(filter(None, self._edit_sets())):
+            yield Trial(with_whole_resizes(edits, self.cluster, self.pending_pod()))
 
     def replay(self, trial: Trial) -> Candidate | None:
         """Return the trial as a fix with the mildest amounts; None if it starts no further pod."""
