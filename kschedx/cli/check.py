@@ -275,8 +275,9 @@ def check(
     paths = manifests or []
     if not paths:
         raise no_manifests_error(sources.filenames or ())
-    if no_cluster and sources.filenames:
-        raise UsageError("options-contradict", "-f cannot be used with --no-cluster")
+    if no_cluster and (sources.filenames or sources.add_nodes):
+        option = "-f" if sources.filenames else "--add-nodes"
+        raise UsageError("options-contradict", f"{option} cannot be used with --no-cluster")
     asking.refuse_together_with({"-f": sources.filenames, "--no-cluster": no_cluster})
     if nodes is not None and not no_cluster:
         raise UsageError("options-contradict", "--nodes can be used only with --no-cluster")

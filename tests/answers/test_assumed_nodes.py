@@ -129,3 +129,13 @@ def test_zone_that_is_down_gets_no_node(tmp_path):
 
     assert "cannot add nodes in zone us-east1-b, which is down" in named.err
     assert "in zone us-east1-c" in unnamed.err
+
+
+def test_check_without_a_cluster_has_no_pool_to_grow(tmp_path):
+    manifest = tmp_path / "agent.json"
+    manifest.write_text(json.dumps(agent("1")))
+
+    answer = ask("check", str(manifest), "--no-cluster", "--add-nodes=web=1")
+
+    assert answer.code == 2
+    assert "--add-nodes cannot be used with --no-cluster" in answer.err
