@@ -8,7 +8,7 @@ only with --details. JSON reports have the `@published` properties, and the fiel
 
 import enum
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Final, Self
+from typing import Any, Final, Self
 
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.commands.run_rows import command_rows, is_one_line, script
@@ -16,7 +16,7 @@ from kschedx.advice.edits.added_nodes import AddedNodes
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.fix_facts import FixFacts
 from kschedx.advice.kubectl.checks import Check
-from kschedx.advice.kubectl.diffs import Diff, with_each_diff_once
+from kschedx.advice.kubectl.diffs import Diff, diff_of_manifest, with_each_diff_once
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.repetition import lasts_rows
 from kschedx.base.errors import KschedxError
@@ -24,6 +24,7 @@ from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
 from kschedx.base.words import as_sentence_unless_ended, capitalized, inflect, join_names
 from kschedx.diagnosis.rows.row import Label, Row, in_label_order
+from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.unknown_fields import has_placeholder
 
 LONGER_SEARCH: Final = "longer-search"
@@ -56,6 +57,19 @@ class Fix(FixFacts):
     def with_description(self, action: str, rows: Iterable[Row] = ()) -> Self:
         """Return the fix with this line of action, and with `rows` before its existing notes."""
         return replace(self, title=action, notes=(*rows, *self.notes))
+
+    def with_diffs_of(self, manifests: Mapping[ObjectName, Any]) -> Self:
+        """Return the fix with diffs of the user's own manifests, for the objects that have one."""
+        diffs = [diff_of_manifest(diff, manifests) for diff in self.diffs]
+        new_by_old_lines = {old.row.lines: new for old, new in zip(self.diffs, diffs, strict=True)}
+        notes = []
+        for row in self.notes:
+            diff = new_by_old_lines.get(row.lines)
+            if diff is None:
+                notes.append(row)
+            elif diff.lines:
+                notes.append(replace(row, lines=diff.row.lines))
+        return replace(self, notes=tuple(notes), diffs=tuple(diff for diff in diffs if diff.lines))
 
     @published
     def is_detail(self) -> bool:
@@ -214,6 +228,10 @@ class Fixes(Record):
     """Warnings against what people often try in such an incident, the worst first."""
     check: tuple[Row, ...] = ()
     """The Check rows that say where to look, if there is no fix."""
+
+    def with_diffs_of(self, manifests: Mapping[ObjectName, Any]) -> Self:
+        """Return the fixes with diffs of the user's own manifests."""
+        return replace(self, items=tuple(fix.with_diffs_of(manifests) for fix in self.items))
 
     def with_check_if_empty(self, check: Check) -> Self:
         """Return the fixes unchanged, or, if there are none, with `check` as the place to look.

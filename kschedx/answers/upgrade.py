@@ -50,6 +50,7 @@ from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.settled import OnSettled, Settled, ignore_unfinished
 from kschedx.output.reports.upgrade import RolloutReport
+from kschedx.replay.apiserver.write import manifests_in
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.rollout import Rollout
 from kschedx.replay.simulate.unready_pods import Recovery
@@ -136,6 +137,7 @@ def simulate_upgrade(
     may_get_stuck = report.outcome.finding
     options.on_settled(report, Settled.VERDICT if may_get_stuck else Settled.ROWS)
     fixes = search_change_fixes(result, wants_all=options.all_fixes)
+    fixes = fixes.with_diffs_of(manifests_in(options.writes))
     return rollout_with_fixes(report, result, fixes, options)
 
 

@@ -15,16 +15,17 @@ from collections.abc import Iterator, Mapping, Sequence
 from difflib import SequenceMatcher
 from typing import Any, Final
 
+from kschedx.advice.kubectl.as_written import ITEM_KEYS, ObjectChange
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.base.record import Record
+from kschedx.base.published import Hidden
+from kschedx.base.record import Record, replace
 from kschedx.base.words import join_all
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.managed_by import ManagedBy
+from kschedx.model.cluster.references import ObjectName
 
 _MAX_LINE: Final = 88
 """Number of characters up to which a value is written on one line."""
-_ITEM_KEYS: Final = ("name", "topologyKey", "key", "containerPort")
-"""Fields by which a reader recognizes an item of a list."""
 _PLAIN_SCALAR: Final = lazy_compile(
     r"(?!(?i:true|false|null|yes|no|on|off|y|n)$)[A-Za-z][\w./-]*|\d+[A-DF-Zmk]i?|\d+%"
 )
@@ -43,6 +44,8 @@ class Diff(Record):
     """The field below which the lines belong, such as "spec.template.spec"."""
     lines: tuple[str, ...]
     """The lines. Each begins with "+" (add), "-" (remove) or a space (context)."""
+    change: Hidden[ObjectChange | None] = None
+    """What the diff shows, if it is made from kschedx's copy of an object; otherwise None."""
 
     @property
     def heading(self) -> str:
@@ -98,6 +101,22 @@ def diff_of(owner: str, before: Any, after: Any, path: str = "") -> Diff:
         after = new
     lines = (f"{mark} {text}" for mark, text in _object_lines(before, after))
     return Diff(owner, path, tuple(lines))
+
+
+def object_diff(owner: str, change: ObjectChange) -> Diff:
+    """Return the diff of kschedx's copy of an object, which a diff of its manifest can replace."""
+    return replace(diff_of(owner, change.before, change.after, change.path), change=change)
+
+
+def diff_of_manifest(diff: Diff, manifests: Mapping[ObjectName, Any]) -> Diff:
+    """Return the diff with the lines of the user's own manifest, if that is among `manifests`.
+
+    The result has no lines if that manifest needs no change.
+    """
+    change = diff.change
+    if change is None or change.name not in manifests:
+        return diff
+    return diff_of(diff.owner, *change.in_manifest(manifests[change.name]), change.path)
 
 
 def field_diff(owner: str, path: str, before: Any, after: Any) -> Diff:
@@ -213,7 +232,7 @@ def _identifying_line(before: dict[str, Any], after: dict[str, Any]) -> str:
     """Return a YAML line that identifies a changed list item, such as "name: app", or else ""."""
     if name := before.get("metadata", {}).get("name"):
         return f"metadata: {_inline_yaml({'name': name})}"
-    for key in _ITEM_KEYS:
+    for key in ITEM_KEYS:
         if key in before and before[key] == after.get(key):
             return f"{key}: {_inline_yaml(before[key])}"
     return ""

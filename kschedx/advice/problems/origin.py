@@ -51,11 +51,10 @@ def fixes_for_origin(
     that were found for a mistake in the manifests. `is_cluster_assumed` is true for `check
     --no-cluster`, and `lacks_node` if it is known that one more assumed node would help.
     """
-    return advise(
-        problem_for_author(
-            origin, search, corrected, is_cluster_assumed=is_cluster_assumed, lacks_node=lacks_node
-        )
+    problem = problem_for_author(
+        origin, search, corrected, is_cluster_assumed=is_cluster_assumed, lacks_node=lacks_node
     )
+    return advise(problem).with_diffs_of(search.manifests if search else {})
 
 
 def problem_for_author(

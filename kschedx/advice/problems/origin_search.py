@@ -8,12 +8,13 @@ results are computed once, when they are first needed.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.remedies.corrections.refused_fields import workarounds_in
 from kschedx.base.record import Record, cached_property, field
 from kschedx.model.cluster.references import ObjectName
+from kschedx.replay.apiserver.write import manifests_in
 
 if TYPE_CHECKING:
     from kschedx.advice.trials.outcomes import OutcomeSimulator
@@ -32,6 +33,11 @@ class OriginSearch(Record, dict=True, eq=False):
     def workarounds(self) -> Mapping[ObjectName, Candidate]:
         """For each refused object, a fix with the commands after which the API server takes it."""
         return workarounds_in(self.applied.plan, self.applied.control_plane) if self.applied else {}
+
+    @cached_property
+    def manifests(self) -> Mapping[ObjectName, Any]:
+        """The applied manifests as plain values."""
+        return manifests_in(self.applied.plan.writes) if self.applied else {}
 
     def outcomes(self, phase: SimulatedApply) -> OutcomeSimulator:
         """Return the object that simulates fixes for one phase of the apply.

@@ -41,7 +41,7 @@ from kschedx.changes.verdicts.risk import Issue, origin_of
 from kschedx.model.api.field_paths import with_field
 from kschedx.model.snapshot.files.manifests import parse_manifests
 from kschedx.replay.apiserver.corrections import FieldCorrection
-from kschedx.replay.apiserver.write import Write
+from kschedx.replay.apiserver.write import Write, manifests_in
 
 _QUICK_OPTIONS: Final = {"order": "worst", "new_pods": False}
 """Options for a cheaper assessment: only the worst order of events, and no unrelated new pods."""
@@ -81,8 +81,9 @@ def script_fixes(result: ChangeResult, run: SimulatedScript, *, wants_all: bool)
         problem = HelmProblem(problem, worst_issue, result, run, corrected)
 
     leading_workload = result.assessment.leading_risk.workload if result.assessment.risks else None
+    writes = (write for end in run.ends for write in end.request.sent_writes)
     return replace(
-        ChangeFixes.of(advise(problem)),
+        ChangeFixes.of(advise(problem)).with_diffs_of(manifests_in(writes)),
         blamed=corrected.blamed,
         rows=tuple(blame_rows(corrected.blamed, leading_workload, has_lines=run.has_several_lines)),
     )

@@ -17,7 +17,8 @@ from kschedx.advice.commands.lasting import LastingStep
 from kschedx.advice.edits.deletions import RecreatePods
 from kschedx.advice.edits.drains import SetOperatorField
 from kschedx.advice.edits.edit import KUBELET, Step, Wording
-from kschedx.advice.kubectl.diffs import Diff, diff_of, field_diff
+from kschedx.advice.kubectl.as_written import ObjectChange
+from kschedx.advice.kubectl.diffs import Diff, field_diff, object_diff
 from kschedx.advice.kubectl.recreation import find_recreatable
 from kschedx.base.record import replace
 from kschedx.base.words import inflect
@@ -27,7 +28,7 @@ from kschedx.model.api.workloads.workload import Scalable
 from kschedx.model.cluster.operators import find_object
 from kschedx.model.cluster.ownership import manifest_pod_spec, pod_owner_kind
 from kschedx.model.cluster.printed_commands import patch_command
-from kschedx.model.cluster.references import ObjectIdentity
+from kschedx.model.cluster.references import ObjectIdentity, ObjectName
 from kschedx.model.snapshot.kinds import POD_SPEC_PATHS, WORKLOADS_BY_NAME
 
 _WHAT_TO_RECREATE: Final = {
@@ -161,11 +162,12 @@ def _diff_of_patches(
         # The patch needs a field that kschedx does not read, so take the object as it was given.
         before = snapshot.original(item) or _with_parents(before, patch)
     after = patched_document(before, patch)
-    return (
-        None
-        if after in (None, before)
-        else diff_of(_describe_target(target, wording), before, after)
-    )
+    return None if after in (None, before) else _diff_of_target(target, before, after, wording)
+
+
+def _diff_of_target(target: ObjectIdentity, before: Any, after: Any, wording: Wording) -> Diff:
+    name = ObjectName(target.kind, target.namespace, target.name)
+    return object_diff(_describe_target(target, wording), ObjectChange(name, before, after))
 
 
 def _scaling_diff(step: Step, wording: Wording) -> Diff | None:
@@ -182,7 +184,7 @@ def _scaling_diff(step: Step, wording: Wording) -> Diff | None:
         return None
     before = as_document(item)
     after = as_document(item.with_replicas(replicas))
-    return diff_of(_describe_target(target, wording), before, after)
+    return _diff_of_target(target, before, after, wording)
 
 
 def _operator_field_diff(step: Step, wording: Wording) -> Diff | None:

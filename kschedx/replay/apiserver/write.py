@@ -6,7 +6,7 @@ forms. `old` and `new` are typed objects with only the fields that kschedx reads
 `after` are plain JSON values with all known fields.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any
 
 from kschedx.base.record import Record, replace
@@ -174,3 +174,12 @@ class Write(Record):
 def schema_in(document: Value) -> Schema:
     """Return the schema for the `apiVersion` and `kind` that a document states."""
     return schema_of(str(document.get("apiVersion")), str(document.get("kind")))
+
+
+def manifests_in(writes: Iterable[Write]) -> dict[ObjectName, Any]:
+    """Return the last manifest that the writes have for each object, as plain values."""
+    return {
+        write.name: write.named.manifest
+        for write in writes
+        if write.named and write.named.manifest and not write.is_deletion
+    }

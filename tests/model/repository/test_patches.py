@@ -106,7 +106,8 @@ def test_a_fix_that_does_harm_is_only_described():
 
     code, out, errors = check(".", "--no-cluster", "--nodes", "1", "--diff")
 
-    assert (code, out, "+ maxUnavailable: 1" in errors) == (1, "", True)
+    assert (code, out) == (1, "")
+    assert "+ strategy: {rollingUpdate: {maxUnavailable: 1, maxSurge: 0}}" in errors
     assert errors.endswith("prod/web: fix 1 does harm, so a person has to decide\n")
 
 

@@ -12,8 +12,9 @@ from kschedx.advice.edits.edit import PodEdit, apply_all
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.resources import kind_of_cut
 from kschedx.advice.kubectl import checks
+from kschedx.advice.kubectl.as_written import ObjectChange
 from kschedx.advice.kubectl.checks import Check
-from kschedx.advice.kubectl.diffs import Diff, diff_of, field_diff
+from kschedx.advice.kubectl.diffs import Diff, diff_of, field_diff, object_diff
 from kschedx.base.record import replace
 from kschedx.base.words import capitalized
 from kschedx.diagnosis.explain.evidence import Evidence
@@ -21,7 +22,7 @@ from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import MEMORY, format_exact, scheduler_amount
 from kschedx.model.cluster.operators import find_object, operator_of_pod
-from kschedx.model.cluster.references import ObjectIdentity
+from kschedx.model.cluster.references import ObjectIdentity, ObjectName
 from kschedx.model.snapshot.kinds import POD_SPEC_PATHS
 from kschedx.model.snapshot.unknown_fields import UNNAMED
 
@@ -157,12 +158,14 @@ def _template_diff(evidence: Evidence, before: Any, after: Any, path: str) -> Di
     kind = ObjectIdentity.of(owner).kind if owner is not None else ""
     if not pod.metadata.controller and owner is None:
         heading = "The pod" if pod.name == UNNAMED else f"Pod {pod.name}"
-        return diff_of(heading, before, after, path)
+        return object_diff(heading, ObjectChange(ObjectName.of(pod), before, after, path))
 
     owner_is_workload = owner is not None and evidence.own_workload == f"{kind} {owner.name}"
     if owner_is_workload and kind in POD_SPEC_PATHS and not operator_of_pod(pod, evidence.snapshot):
         # For a Deployment, the prefix is "spec.template.".
         template_prefix = _pod_spec_path(kind).removeprefix(".").removesuffix("spec")
-        return diff_of(evidence.own_workload, before, after, template_prefix + path)
+        assert owner is not None
+        change = ObjectChange(ObjectName.of(owner), before, after, template_prefix + path)
+        return object_diff(evidence.own_workload, change)
     # The user's manifest is a custom resource, or another object with an unknown layout.
     return diff_of("The pod template", before, after, path)
