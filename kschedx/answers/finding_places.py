@@ -10,13 +10,15 @@ fix wants applied to rendered objects.
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from difflib import SequenceMatcher
+from itertools import pairwise
 from typing import Any, Final
 
 from kschedx.advice.edits.edit import Step
 from kschedx.advice.fix import Fix
 from kschedx.base.record import replace
-from kschedx.base.words import join_all
+from kschedx.base.words import join_few_names
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.findings.findings import Finding
 from kschedx.model.api.json_patch import Operation, escape_key
@@ -153,15 +155,13 @@ class FindingPlaces:
         if not wish.patches or any(_is_as_written(subject) for subject, _ in wish.patches):
             return fix
         self._searches += 1
-        if self._searches > _MAX_SEARCHES or not (
-            edits := self._patcher.edits_for(wish, _NO_EDITS)
-        ):
+        if self._searches > _MAX_SEARCHES:
             return fix
-        locations = [
-            f"{self._origins.repository.display_path(file)}:{self._first_changed_line(file, edits)}"
-            for file in edits
-        ]
-        notes = [Row(Label.IN_GIT, f"change {join_all(locations)}")]
+        stages = self._patcher.edits_by_object(wish, _NO_EDITS) or ()
+        locations = list(dict.fromkeys(self._changed_lines(stages)))
+        if not locations:
+            return fix
+        notes = [Row(Label.IN_GIT, f"change {join_few_names(locations)}")]
         for row in fix.notes:
             if row.label is not Label.IN_GIT:
                 notes.append(row)
@@ -169,14 +169,38 @@ class FindingPlaces:
                 notes.append(replace(row, is_detail=False))
         return replace(fix, notes=tuple(notes))
 
-    def _first_changed_line(self, file: str, edits: FileEdits) -> int:
-        """Return the number of the first line that the edits change; the last if they append."""
-        old_lines = self._origins.file_text(file, _NO_EDITS).splitlines()
-        new_lines = self._origins.file_text(file, edits).splitlines()
-        for number, (old, new) in enumerate(zip(old_lines, new_lines, strict=False), start=1):
-            if old != new:
-                return number
-        return max(1, min(len(old_lines), len(new_lines)))
+    def _changed_lines(self, stages: Sequence[FileEdits]) -> Iterator[str]:
+        """Yield a place such as "a.yaml:12" for each file that each stage of the edits changes."""
+        for earlier, later in pairwise((_NO_EDITS, *stages)):
+            for file in later:
+                if later[file] == earlier.get(file):
+                    continue
+                original, old, new = (
+                    self._origins.file_text(file, edits).splitlines()
+                    for edits in (_NO_EDITS, earlier, later)
+                )
+                line = _line_in_original(original, old, _first_changed_line(old, new))
+                yield f"{self._origins.repository.display_path(file)}:{line}"
+
+
+def _first_changed_line(old_lines: Sequence[str], new_lines: Sequence[str]) -> int:
+    """Return the number of the first line that differs; the last if lines are only appended."""
+    for number, (old, new) in enumerate(zip(old_lines, new_lines, strict=False), start=1):
+        if old != new:
+            return number
+    return max(1, min(len(old_lines), len(new_lines)))
+
+
+def _line_in_original(original: Sequence[str], edited: Sequence[str], number: int) -> int:
+    """Return the number that a line of the edited text has in the original text."""
+    if len(original) == len(edited):
+        return number
+    for _, start, end, edited_start, edited_end in SequenceMatcher(
+        None, original, edited
+    ).get_opcodes():
+        if edited_start < number <= edited_end:
+            return max(1, min(start + number - edited_start, end))
+    return number
 
 
 def _changed_address(field: ManifestField, subject: RenderedObject) -> Address:

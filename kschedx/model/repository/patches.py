@@ -102,6 +102,15 @@ class WantedChanges(Record):
     An edit may change these objects too, as when two workloads read one key of a chart's values.
     """
 
+    def changes_of(self, part: Name, name: Name) -> list[NewValue]:
+        """Return the changes that are wanted in the object `name` of the build `part`."""
+        changes: list[NewValue] = []
+        for subject, operations in self.patches:
+            if (subject.part.name, subject.item.name) == (part, name):
+                goal = with_json_patch(subject.item.value, operations)
+                changes += differences(subject.item.value, goal)
+        return changes
+
 
 class Patcher:
     """Tries edits of the files, and keeps those after which the rendering is as wanted."""
@@ -115,14 +124,20 @@ class Patcher:
 
         Return None if no edit is found for one of the changed fields.
         """
-        for subject, operations in wish.patches:
-            goal = with_json_patch(subject.item.value, operations)
-            for change in differences(subject.item.value, goal):
+        stages = self.edits_by_object(wish, edits)
+        return None if stages is None else [edits, *stages][-1]
+
+    def edits_by_object(self, wish: WantedChanges, edits: FileEdits) -> list[FileEdits] | None:
+        """Return the file edits as they are after each object of `wish`; None as in `edits_for`."""
+        stages = []
+        for subject, _ in wish.patches:
+            for change in wish.changes_of(subject.part.name, subject.item.name):
                 extended_edits = self._add_edit_for(subject, change, wish, edits)
                 if extended_edits is None:
                     return None
                 edits = extended_edits
-        return edits
+            stages.append(edits)
+        return stages
 
     def _add_edit_for(
         self, subject: RenderedObject, change: NewValue, wish: WantedChanges, edits: FileEdits
@@ -142,9 +157,9 @@ class Patcher:
             old = self._origins.start_rendering(subject, edits)
             new = self._origins.start_rendering(subject, extended_edits)
             run_changed_builds(new, old, partial(charts_around, new.tree, file))
-            if _is_as_wanted(
-                _objects_to_compare(old), _objects_to_compare(new), subject, change, wish
-            ):
+            old_objects = _objects_to_compare(old, subject)
+            new_objects = _objects_to_compare(new, subject)
+            if _is_as_wanted(old_objects, new_objects, subject, change, wish):
                 return extended_edits
         return None
 
@@ -330,8 +345,8 @@ def _is_scalar(value: Any) -> bool:
     return list(scalar_addresses(value)) == [()]  # the empty address is that of `value` itself
 
 
-def _objects_to_compare(rendering: Rendering) -> _Objects:
-    """Return the objects of a rendering by which an edit is judged.
+def _objects_to_compare(rendering: Rendering, subject: RenderedObject) -> _Objects:
+    """Return the objects of a rendering by which an edit of `subject` is judged.
 
     A declaration is left out unless its build fails, because an edit of a HelmRelease's values,
     for example, is judged by the objects of the release.
@@ -343,22 +358,28 @@ def _objects_to_compare(rendering: Rendering) -> _Objects:
         (build, item.name): item.value
         for build, output in rendering.outputs.items()
         for item in output.items
-        if item.name.kind not in _IGNORED_KINDS and item.name not in working_builds
+        if item.name not in working_builds
+        and (item.name.kind not in _IGNORED_KINDS or item.name == subject.item.name)
     }
 
 
 def _is_as_wanted(
     old: _Objects, new: _Objects, subject: RenderedObject, change: NewValue, wish: WantedChanges
 ) -> bool:
-    """Return whether an edit has made exactly `change` in `subject`, and no unwanted change.
+    """Return whether an edit has made `change` in `subject`, and no unwanted change.
 
-    The objects in `wish.companions` may have the same change. All others must be unchanged.
+    The objects in `wish.companions` may have the same change. And one line may set several
+    fields, so the edit may also make other changes of the wish.
     """
     subject_key = subject.part.name, subject.item.name
     for key in {subject_key, *old, *new}:
         before = old.get(key)
         after = new.get(key)
-        _, name = key
+        part, name = key
+        # Take the other wanted changes for granted, as far as the edit has made them.
+        for address, value in wish.changes_of(part, name):
+            if value_in(after, address) == value:
+                before = with_value_at(before, address, value)
         may_change = key == subject_key or (name.kind, name.name) in wish.companions
         if may_change and _is_same(with_value_at(before, *change), after):
             continue

@@ -20,7 +20,7 @@ from kschedx.changes.deploy.manifests.plan import describe_deletions
 from kschedx.changes.detection.new_pods.additions import AssumedAddition
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.assumption import Assumption
-from kschedx.changes.verdicts.risk import Doubt, RiskCode, Verdict
+from kschedx.changes.verdicts.risk import Doubt, RiskCode, RiskTopic, Verdict
 from kschedx.diagnosis.rows.row import Row
 from kschedx.findings.accept import without_accepted
 from kschedx.findings.fail_on import FailOn, Strictness
@@ -131,11 +131,13 @@ class Problem(Record, FindingTextMixin):
             if all(row in other.rows for other in others):
                 shared_rows.append(row)
         if others:
-            headline = f"{len(findings)} objects {RULE_BY_CODE[first.rule].plural_predicate}"
+            # Findings without a cause are fields with one value, and an object may have several.
+            subject = f"{len(findings)} {'objects' if first.cause else 'fields'}"
+            headline = f"{subject} {RULE_BY_CODE[first.rule].plural_predicate}"
             all_agree = all(
                 (other.label, other.rows) == (first.label, first.rows) for other in others
             )
-            if not all_agree:
+            if first.cause and not all_agree:
                 label = first.cause[0]  # the cause without the details of any one object
         elif first.blames_other_object:
             # The label is about another object, such as a quota, so it belongs in the headline and
@@ -147,7 +149,7 @@ class Problem(Record, FindingTextMixin):
                 object=finding.object,
                 place=finding.place,
                 field=finding.field,
-                effect=finding.effect,
+                effect=finding.about if others and not finding.cause else finding.effect,
                 amount=finding.amount,
                 command=finding.command,
                 fingerprint=finding.fingerprint,
@@ -316,6 +318,8 @@ class CheckReport(Report, kw_only=True):
             cause = finding.cause if finding.shared_cause is None else finding.shared_cause
             # An empty cause concerns only one object, so its finding gets a group of its own.
             key = (finding.severity, finding.rule, cause) if finding.cause else index
+            if not finding.cause and (place := _place_of_invalid_value(finding)):
+                key = (finding.severity, finding.rule, place)
             groups.setdefault(key, []).append(finding)
         return tuple(map(Problem.of, groups.values()))
 
@@ -500,6 +504,17 @@ class CheckReport(Report, kw_only=True):
         if self.limit_note:
             clauses.append(self.limit_note)
         return tuple(clauses)
+
+
+def _place_of_invalid_value(finding: Finding) -> tuple[object, ...] | None:
+    """Return the line with the finding's invalid value, and its fix; None if either is unknown.
+
+    One value of a chart may be rendered into many fields, and is still one mistake.
+    """
+    field = finding.field
+    if finding.topic is not RiskTopic.INVALID_VALUE or not (field and field.line and finding.fixes):
+        return None
+    return field.place, finding.fixes[0].edits
 
 
 def _doubts_about(names: Iterable[ObjectName]) -> Assessment:

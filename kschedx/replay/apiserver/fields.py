@@ -95,7 +95,9 @@ class SchemaCheck:
                 key,
                 intended_steps=(*place, key),
             )
-        if name := likely_intended_name(key, schema.fields):
+        parent_key = str(path[-2]) if len(path) > 1 else ""
+        name = likely_intended_name(key, schema.fields) or _synonym_of(key, parent_key, schema)
+        if name:
             return RuleViolation(
                 path,
                 f"{why}, and {name} was probably meant",
@@ -156,6 +158,31 @@ def with_other_quotes(value: Any) -> Any:
     if isinstance(value, str):
         return json.loads(value) if re.fullmatch("true|false|0|-?[1-9][0-9]*", value) else None
     return json.dumps(value) if isinstance(value, bool | float | int) else None
+
+
+def _synonym_of(key: str, parent_key: str, schema: Schema) -> str:
+    """Return the field of `schema` that other places call `key`; empty if there is none.
+
+    References are spelt differently from place to place. What is `secretRef` with a `name` in
+    `envFrom`, is `secret` with a `secretName` in a volume.
+    """
+    for field in schema.fields:
+        noun = field.removesuffix("Name")
+        names_parent = noun != field and parent_key.lower().endswith(noun.lower())
+        if key == f"{field}Ref" or (key == "name" and names_parent):
+            return field
+    return ""
+
+
+def with_known_keys(value: Any, field: str, schema: Schema) -> Any:
+    """Return a value that moves to `field`, with the keys that the field's `schema` has for it."""
+    if not isinstance(value, dict) or schema.is_map:
+        return value
+    renamed = {}
+    for key, member in value.items():
+        known_key = key if key in schema.fields else _synonym_of(str(key), field, schema)
+        renamed[known_key if known_key and known_key not in value else key] = member
+    return renamed
 
 
 def _fits(value: Any, schema: Schema) -> bool:

@@ -25,6 +25,7 @@ from tests.model.repository.trees import (
     lines_at_fault,
     needs_git,
     needs_programs,
+    patched,
     resource,
     write,
 )
@@ -36,18 +37,6 @@ PLAIN = deployment(**TYPO)
 
 def value_of(text):
     return next(documents(text, "text")).value
-
-
-def patched(*arguments):
-    """Apply the printed patch, after which the check must pass. Return the changed lines."""
-    status = git("status", "--porcelain", "--ignored"), git("diff")
-    code, patch, errors = check(*arguments, "--diff")
-    assert (git("status", "--porcelain", "--ignored"), git("diff")) == status
-    assert (code, bool(patch)) == (1, True), errors
-    git("apply", text=patch)
-    assert check(*arguments).code == 0
-    lines = (line for line in patch.splitlines() if line[0] in "+-" and line[:3] != "---")
-    return [" ".join(line.replace("+++ b/", "").split()) for line in lines]
 
 
 TEXTS = {

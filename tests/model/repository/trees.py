@@ -168,3 +168,15 @@ def lines_at_fault(*arguments):
         (place["file"], Path(place["file"]).read_text().splitlines()[place["line"] - 1].strip())
         for place in places
     ]
+
+
+def patched(*arguments):
+    """Apply the printed patch, after which the check must pass. Return the changed lines."""
+    status = git("status", "--porcelain", "--ignored"), git("diff")
+    code, patch, errors = check(*arguments, "--diff")
+    assert (git("status", "--porcelain", "--ignored"), git("diff")) == status
+    assert (code, bool(patch)) == (1, True), errors
+    git("apply", text=patch)
+    assert check(*arguments).code == 0
+    lines = (line for line in patch.splitlines() if line[0] in "+-" and line[:3] != "---")
+    return [" ".join(line.replace("+++ b/", "").split()) for line in lines]

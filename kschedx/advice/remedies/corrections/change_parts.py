@@ -20,7 +20,7 @@ from kschedx.base.work import Allowance, SearchKind, Units, charge_ahead
 from kschedx.changes.deploy.simulated import SimulatedScript
 from kschedx.changes.deploy.treatments import Treatment, treatment_at
 from kschedx.model.api.field_paths import Path, field_at, is_list_step, leaves_in, with_field
-from kschedx.model.api.schema import Value
+from kschedx.model.api.schema import Schema, Value
 from kschedx.model.api.validation import InvalidField, ValidationFault, format_path
 from kschedx.model.cluster.existing_names import NamingField
 from kschedx.model.cluster.references import ObjectName
@@ -119,6 +119,22 @@ class ChangePart(Record):
         default = Treatment.SIMULATED if self.write.new else Treatment.ASSUMED
         return treatment_at(schema_in(self.write.after or {}), self.path, default)
 
+    @property
+    def is_unknown_field(self) -> bool:
+        """Whether the part is a field that the object's schema lacks, or is inside one."""
+        return any(
+            mistake.fault is ValidationFault.UNKNOWN_FIELD
+            and _is_within(self.path, path_from_steps(mistake.path))
+            for mistake in self.write.mistakes
+        )
+
+    def schema_at(self, path: Path) -> Schema:
+        """Return the schema of a field of the part's object."""
+        schema = schema_in(self.write.after or {})
+        for step in path:
+            schema = schema.item if is_list_step(step) else schema.of(step)
+        return schema
+
     def value_as_text(self, value: Any) -> str:
         """Return a value of this field as short text; empty if it is long or may be secret."""
         text = value if isinstance(value, str) else json.dumps(value, default=str)
@@ -192,9 +208,10 @@ def _field_name(path: Path) -> str:
 def is_safe_to_show(document: Value, path: Path, value: Any) -> bool:
     """Return whether the single value at `path` in a manifest cannot be a secret."""
     kind = kind_of_manifest(str(document.get("apiVersion")), str(document.get("kind")))
-    # Any value may be secret in a kind that kschedx does not read, or reads only for some names.
+    # In a kind that kschedx does not read, or reads only for some names, any value may be secret.
+    # Only the labels mean the same in all kinds.
     if not isinstance(kind, Kind) or kind.only_names:
-        return False
+        return path[:-1] == ("metadata", "labels") and may_show(format_path(path[1:]), value)
     treatment = treatment_at(schema_in(document), path, Treatment.ASSUMED)
     is_field_of_port = path[-3:-2] == ("ports",)  # as in ("ports", "[0]", "name")
     is_harmless = is_field_of_port or path[-2:] == ("emptyDir", "medium")

@@ -49,16 +49,19 @@ from kschedx.model.api.core import Namespace
 from kschedx.model.api.field_paths import Path, field_at, is_list_step
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.quantity import is_quantity
+from kschedx.model.api.quantity import is_quantity, to_nano
 from kschedx.model.api.validation import format_path
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.existing_names import MAY_BE_REFUSED
 from kschedx.model.cluster.operated.pod_requests import raised_limits
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.replay.apiserver.corrections import FieldCorrection
+from kschedx.replay.apiserver.fields import with_known_keys
 
 _DOUBTS_ABOUT_NAMES: Final = (DoubtCode.REFERENCE, DoubtCode.TRAFFIC)
 """The doubts that a misspelt name can cause."""
+_SLIP_FACTOR: Final = 10
+"""A request of this many times its limit has probably got a digit too many, or a wrong unit."""
 _Misspelling = tuple[object, ...]
 """A key that is equal wherever the change has the same misspelling."""
 
@@ -99,7 +102,16 @@ class _Search(Record):
         result = CorrectionResult()
         for result in self._try_intended_values():
             yield result
-        yield from self._try_earlier_values(result, only_mistakes=only_mistakes)
+        # A higher limit keeps the purpose of a higher request, unless that request is a slip.
+        limits = list(self._raised_limits())
+        is_slip = any(map(_is_raised_by_slip, limits))
+        if not is_slip:
+            result = self._with_raised_limits(result, limits)
+            yield result
+        for result in self._try_earlier_values(result, only_mistakes=only_mistakes):  # noqa: B020
+            yield result
+        if is_slip:
+            yield self._with_raised_limits(result, limits)
 
     def _try_intended_values(self) -> Iterator[CorrectionResult]:
         """Yield a growing result with the fixes that write what the author probably meant."""
@@ -117,10 +129,15 @@ class _Search(Record):
             if tested := self._tested(replacements):
                 result = replace(result, mistake_fixes=(*result.mistake_fixes, tested.candidate))
                 yield result
-        if limits := list(self._raised_limits()):
-            tested = self._tested(limits)
-            if tested and not tested.adds_risk:
-                yield replace(result, mistake_fixes=(*result.mistake_fixes, tested.candidate))
+
+    def _with_raised_limits(
+        self, result: CorrectionResult, limits: Sequence[ReplacedPart]
+    ) -> CorrectionResult:
+        """Return `result` with the fix that writes these limits, if it works and adds no risk."""
+        tested = self._tested(limits) if limits else None
+        if tested is None or tested.adds_risk:
+            return result
+        return replace(result, mistake_fixes=(*result.mistake_fixes, tested.candidate))
 
     def _try_earlier_values(
         self, result: CorrectionResult, *, only_mistakes: bool
@@ -351,13 +368,22 @@ class _Search(Record):
                 yield part
 
     def _with_same_changes(self, parts: Sequence[ChangePart]) -> list[ChangePart]:
-        """Add the parts that make the same change to other objects that are at risk."""
+        """Add the parts that make the same change to other objects that are at risk.
+
+        Also add those that get the same refused value in any field, as from one value of a chart.
+        """
         changed_objects = {part.name for part in parts}
+        known_keys = {part.key for part in parts}
         alike = list(parts)
         for other in self._related_parts():
-            if other.name in changed_objects or not other.is_old_known:
+            if other.key in known_keys or not other.is_old_known:
                 continue
-            if any(_is_same_change(part, other) for part in parts):
+            is_in_other_object = other.name not in changed_objects
+            if any(
+                (is_in_other_object and _is_same_change(part, other))
+                or _is_same_refused_value(part, other)
+                for part in parts
+            ):
                 alike.append(other)
         return alike
 
@@ -381,6 +407,11 @@ class _Search(Record):
         """Return the parts that a correction replaces, beginning with those behind this issue."""
         parts = (each.part for each in tried.replacements)
         return tuple(sorted(parts, key=lambda part: not self.blame.at_fault.has_part(part)))
+
+
+def _is_raised_by_slip(limit: ReplacedPart) -> bool:
+    """Return whether a limit would rise so far that nobody is likely to have meant its request."""
+    return to_nano(limit.corrections[0].value) >= _SLIP_FACTOR * to_nano(limit.part.new)
 
 
 def _correct_refused_fields(part: ChangePart) -> Iterator[tuple[_Misspelling, ReplacedPart]]:
@@ -412,7 +443,8 @@ def _correct_key_or_quotes(part: ChangePart) -> Iterator[ReplacedPart]:
             if intended.path == part.path:  # the place is right, so the quotes are wrong
                 yield ReplacedPart(part, (replace(intended, value=part.requoted_value),))
             else:
-                yield ReplacedPart(part, (intended, removal))
+                value = with_known_keys(part.new, intended.path[-1], part.schema_at(intended.path))
+                yield ReplacedPart(part, (replace(intended, value=value), removal))
 
 
 def _is_same_change(part: ChangePart, other: ChangePart) -> bool:
@@ -424,6 +456,13 @@ def _is_same_change(part: ChangePart, other: ChangePart) -> bool:
         return False
     adds_list = part.is_addition and other.is_addition and isinstance(part.new, list)
     return adds_list or part.new == other.new
+
+
+def _is_same_refused_value(part: ChangePart, other: ChangePart) -> bool:
+    """Return whether two parts replace the same value with the same one, and both are refused."""
+    if part.old is None or (part.old, part.new) != (other.old, other.new):
+        return False
+    return all(next(each.refused_fields(), None) for each in (part, other))
 
 
 def _without_list_items(path: Path) -> Path:

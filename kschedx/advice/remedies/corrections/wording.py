@@ -26,6 +26,7 @@ from kschedx.changes.verdicts.blamed_part import BlamedPart
 from kschedx.changes.verdicts.risk import Doubt, Issue, Risk, RiskCode, RiskTopic, Verdict
 from kschedx.changes.verdicts.same_risk import grouped_risks, shared_clause
 from kschedx.diagnosis.rows.row import Label, Row, result_row
+from kschedx.model.api.field_paths import field_at
 from kschedx.model.api.json_patch import diff_documents
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
 from kschedx.model.api.validation import format_path
@@ -80,6 +81,22 @@ class ReplacedPart(Record):
             return f"keep the earlier {part.field} of"
         back = " back" if correction.value == part.old else ""
         return f"set {part.field}{back} to {self.value} in"
+
+    @property
+    def drawback(self) -> str:
+        """The harm of leaving out an unknown field that was a volume's only source; else empty.
+
+        No simulation shows it: the API server makes such a volume an emptyDir, and the pods start.
+        """
+        part = self.part
+        manifest = part.write.named and part.write.named.manifest
+        if not (manifest and part.is_unknown_field and "volumes" in part.path):
+            return ""
+        corrected = apply_field_corrections(dict(manifest), part.name, self.corrections)
+        volume = field_at(corrected, part.path[: part.path.index("volumes") + 2])
+        if isinstance(volume, dict) and volume.keys() == {"name"}:
+            return f"volume {volume['name']} then has no source, so it is an empty folder"
+        return ""
 
     def _clause_for_other_key(self) -> str:
         """Return `clause` for a correction that moves or renames the field."""
@@ -173,7 +190,9 @@ class TriedCorrection(Record, dict=True):
         """The fix, with one step for each object that it corrects."""
         edit = self.kind(_describe_replacements(self.replacements), _corrections(self.replacements))
         steps = tuple(_step_for_object(replacements, edit) for replacements in self._by_object())
-        return Candidate((edit,), steps=steps, outcome=rollout_outcome(self.issue, self.after))
+        drawbacks = dict.fromkeys(filter(None, (each.drawback for each in self.replacements)))
+        outcome = rollout_outcome(self.issue, self.after)
+        return Candidate((edit,), steps=steps, outcome=outcome, drawbacks=tuple(drawbacks))
 
     @property
     def adds_risk(self) -> bool:
@@ -189,7 +208,8 @@ class TriedCorrection(Record, dict=True):
     def describe_fix(self, candidate: Candidate) -> Fix:
         """Return this correction's `candidate` as a finished fix, with action, diffs and result."""
         diffs = tuple(filter(None, map(_diff_for_object, self._by_object())))
-        rows = (replace(diff.row, is_detail=index > 0) for index, diff in enumerate(diffs))
+        rows = [replace(diff.row, is_detail=index > 0) for index, diff in enumerate(diffs)]
+        rows += (Row(Label.HARM, drawback) for drawback in self.candidate.drawbacks)
         fix = Fix.of(candidate).with_description(capitalized(candidate.message), rows)
         return with_result_rows(replace(fix, diffs=diffs), self.issue, self.before, self.after)
 
