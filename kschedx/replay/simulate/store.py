@@ -174,11 +174,11 @@ class ObjectStore:
     def pod_using_claim(self, claim: PersistentVolumeClaim) -> str | None:
         """Return the key of a pod that still uses the PersistentVolumeClaim, if there is one.
 
-        Pods that have ended do not count. While a pod uses the claim, the pvc-protection finalizer
-        delays the claim's deletion.
+        Pods that have ended or have no node do not count. While a pod uses the claim, the
+        pvc-protection finalizer delays the claim's deletion.
         """
         for live in self.pods.in_namespace(claim.namespace):
-            if not live.terminal:
+            if live.pod.spec.node_name and not live.terminal:
                 for volume in live.pod.spec.volumes:
                     if claim_name(live.pod, volume) == claim.name:
                         return live.key
