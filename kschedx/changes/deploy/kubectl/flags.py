@@ -43,7 +43,7 @@ _STRICT_VERBS: Final = {
     "create service": f"{_CREATING} tcp= clusterip= node-port= external-name=",
     "create serviceaccount": _CREATING,
     "replace": f"{_CREATING} {_FILES} force grace-period= timeout= cascade",
-    "patch": f"{_WRITING} {_FILES} patch,p= patch-file= type=",
+    "patch": f"{_WRITING} {_FILES} patch,p= patch-file= type= local",
     "set env": f"{_WRITING} {_SELECTING} containers,c= env,e=",
     "set image": f"{_WRITING} {_SELECTING}",
     "set resources": f"{_WRITING} {_SELECTING} containers,c= requests= limits=",

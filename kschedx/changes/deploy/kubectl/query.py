@@ -44,7 +44,7 @@ class Query(Record):
         """Return a made-up output of the right form, with which later commands can be parsed."""
         if self.path is not None:
             return self.path.sample(PLACEHOLDER_OUTPUT)
-        return _name_line(_require_simulated_kind(self.selection.named[0]), PLACEHOLDER_OUTPUT)
+        return _name_line(require_simulated_kind(self.selection.named[0]), PLACEHOLDER_OUTPUT)
 
     def answer(self, snapshot: Snapshot) -> tuple[str, list[RefusedError]]:
         """Return the output and kubectl's errors. Raises UnreadableError if it is not known."""
@@ -52,7 +52,7 @@ class Query(Record):
         errors: list[RefusedError] = []
         for named in self.selection.named:
             try:
-                items += self._find(named, snapshot)
+                items += self.find(named, snapshot)
             except RefusedError as error:
                 errors.append(error)
         if self.path is None:
@@ -62,9 +62,9 @@ class Query(Record):
         except RefusedError as error:
             return "", errors or [error]
 
-    def _find(self, named: RequestedObject, snapshot: Snapshot) -> list[Object]:
+    def find(self, named: RequestedObject, snapshot: Snapshot) -> list[Object]:
         """Return the objects for one entry of the selection, if the input shows enough of them."""
-        kind = _require_simulated_kind(named)
+        kind = require_simulated_kind(named)
         default_namespace = snapshot.context_namespace or DEFAULT_NAMESPACE
         namespace = self.selection.namespace_of(named, default_namespace)
         is_in_one_namespace = kind.namespaced and not self.selection.all_namespaces
@@ -101,7 +101,7 @@ def parse_query(arguments: Sequence[str]) -> Query:
     # The words that are not flags are under the empty key, and the first of them is the verb.
     call = KubectlCall("get", flags.pop("")[1:], flags)
     selection = parse_selection(call, call.arguments, (), needs_all=False)
-    kinds = [_require_simulated_kind(named) for named in selection.named]
+    kinds = [require_simulated_kind(named) for named in selection.named]
     output_format, _, template = call.text("output").partition("=")
     if output_format == "name":
         return Query(selection, path=None)
@@ -113,7 +113,7 @@ def parse_query(arguments: Sequence[str]) -> Query:
     return Query(selection, parse_json_path(template, kinds, is_list=is_list))
 
 
-def _require_simulated_kind(named: RequestedObject) -> Kind:
+def require_simulated_kind(named: RequestedObject) -> Kind:
     """Return the kind of `named`. Raises UnreadableError unless a simulation tracks that kind."""
     kind = named.kind
     if not isinstance(kind, Kind) or role_of(kind, named.name) is not KindRole.SIMULATED:

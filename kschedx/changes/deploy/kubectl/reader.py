@@ -34,6 +34,7 @@ from kschedx.changes.deploy.kubectl.flags import READING_VERBS, KubectlCall, par
 from kschedx.changes.deploy.kubectl.generators import generate_object
 from kschedx.changes.deploy.kubectl.prune import ApplyAndPrune, pruned_kinds
 from kschedx.changes.deploy.kubectl.query import PLACEHOLDER_OUTPUT
+from kschedx.changes.deploy.kubectl.state_tests import parse_state_test
 from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.selection import Selection, objects_in_document, parse_selection
 from kschedx.changes.deploy.shell import Line
@@ -264,16 +265,18 @@ class _Reader(Record):
         else:
             files = self.readers.file(path, self.call.is_set("recursive"))
         for file in files:
-            for document in _parse_yaml(file.text, "the manifest"):
+            for document in parse_yaml(file.text, "the manifest"):
                 yield document.value, file._replace(line=document.line)
 
     def _patch(self) -> Command:
+        if "local" in self.call.flags:
+            raise UnreadableError("kschedx reads the flag --local only in a pipe after kubectl get")
         text = self.call.text("patch")
         path = self.call.text("patch-file")
         if bool(text) == bool(path):  # both are given, or neither
             raise UnreadableError("kubectl patch needs either -p or --patch-file")
         if text:
-            bodies = (document.value for document in _parse_yaml(text, "the patch"))
+            bodies = (document.value for document in parse_yaml(text, "the patch"))
         else:
             bodies = (value for value, _ in self._documents_at(path))
         body = next(bodies, None)
@@ -438,6 +441,8 @@ class _Reader(Record):
             timeout = parse_seconds(call.text("timeout", "0"), "--timeout") or None
         else:
             stated = call.text("for").lower().removesuffix("=true")
+            if stated not in _CONDITIONS and call.text("timeout") in ("0", "0s"):
+                return parse_state_test(call, self._selection(call.arguments), self.line.number)
             if stated not in _CONDITIONS:
                 raise UnreadableError(
                     "--for is read only as delete, condition=Ready or condition=Available"
@@ -450,7 +455,7 @@ class _Reader(Record):
         )
 
 
-def _parse_yaml(text: str, name: str) -> list[YamlDocument]:
+def parse_yaml(text: str, name: str) -> list[YamlDocument]:
     """Return the YAML documents in `text` that are not empty. `name` is for error messages."""
     try:
         # To kubectl, unquoted words such as yes and off are booleans.

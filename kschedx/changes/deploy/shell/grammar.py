@@ -203,6 +203,7 @@ class _Outline:
             words=[token.word for token in tokens if token.kind is TokenKind.WORD],
             stdin=inputs[-1] if inputs else None,
             redirects_output=bool(outputs - {"2>/dev/null"}),
+            saved_files=tuple(text.lstrip(">") for text in outputs if text.endswith(".json")),
         )
 
     def _read_loop(self, node: Node, depth: int) -> Chain:

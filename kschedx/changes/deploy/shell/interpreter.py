@@ -25,7 +25,13 @@ from kschedx.changes.deploy.shell import Line
 from kschedx.changes.deploy.shell.dates import date_output
 from kschedx.changes.deploy.shell.limits import TooLargeError
 from kschedx.changes.deploy.shell.lines import LineReader
-from kschedx.changes.deploy.shell.pipes import DISPLAY_PROGRAMS, SEARCH_PROGRAMS, parse_xargs
+from kschedx.changes.deploy.shell.pipes import (
+    DISPLAY_PROGRAMS,
+    SEARCH_PROGRAMS,
+    is_copying_pipe,
+    parse_xargs,
+    require_other_files,
+)
 from kschedx.changes.deploy.shell.programs import (
     SELECT_INSTEAD,
     kubectl_arguments,
@@ -72,6 +78,7 @@ class Interpreter:
         self._options = dict.fromkeys(_OPTIONS, False)
         self._line = 1
         self._date_calls = 0
+        self._saved_files: set[str] = set()
         self._substitution_succeeds = True
         """The status of the last `$(...)`. In bash, a command without a program ends with it."""
 
@@ -166,6 +173,9 @@ class Interpreter:
     def _expand(self, command: SimpleCommand) -> Line:
         words = self._variables.fields(command.words)
         stdin = None if command.stdin is None else self._variables.text(command.stdin)
+        if self._saved_files:
+            require_other_files(words, self._saved_files)
+        self._saved_files.update(command.saved_files)
         return Line(self._line, words, stdin)
 
     def _run_simple_command(self, command: SimpleCommand) -> bool:
@@ -241,11 +251,14 @@ class Interpreter:
         first, *others = map(self._expand, pipeline.commands)
         if all(program_of(line.words) in DISPLAY_PROGRAMS for line in others):
             return self._run_display_pipe(first, others)
+        for command in pipeline.commands[:-1]:
+            _require_plain_output(command)
+        if is_copying_pipe([first, *others]):
+            return self._session.run_copy(first, others[:-1], others[-1])
         last = _receiving_command(others)
-        _require_plain_output(pipeline.commands[0])
         if program_of(last.words) == "xargs":
             return self._run_xargs_pipe(first, last)
-        # What remains is `kubectl create ... --dry-run=client -o yaml | kubectl apply -f -`.
+        # What remains is a new manifest, from `printf` or `kubectl create --dry-run=client`.
         manifest = None
         if not has_unknown_value(first):
             manifest = self._session.attempt(self._session.printed_manifest, first)

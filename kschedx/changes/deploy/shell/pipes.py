@@ -1,19 +1,26 @@
-"""The three kinds of shell pipes that `kschedx try` can read.
+"""The four kinds of shell pipes that `kschedx try` can read.
 
 - Into programs that only display text: `kubectl get pods | grep web`.
 - Into xargs: `kubectl get deploy -o name | xargs kubectl rollout restart`.
 - With a new manifest: `kubectl create ... --dry-run=client -o yaml | kubectl apply -f -`.
+- With a copy of an object: `kubectl get ... | kubectl patch --local ... | kubectl replace -f -`.
 """
 
 import json
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 
 from kschedx.base.record import Record
 from kschedx.changes.deploy.errors import ShellError
-from kschedx.changes.deploy.kubectl.flags import KubectlCall, parse_call, parse_flags
+from kschedx.changes.deploy.kubectl.flags import (
+    KubectlCall,
+    leading_arguments,
+    parse_call,
+    parse_flags,
+)
 from kschedx.changes.deploy.kubectl.generators import printed_manifest
+from kschedx.changes.deploy.shell import Line
 from kschedx.changes.deploy.shell.limits import LimitedCounter
 from kschedx.changes.deploy.shell.programs import (
     SUPPORTED_PROGRAMS,
@@ -89,11 +96,37 @@ def parse_xargs(words: Sequence[str]) -> Xargs:
     return Xargs(tuple(words[start:]), placeholder, batch, not call.is_set("no-run-if-empty"))
 
 
+def is_copying_pipe(lines: Sequence[Line]) -> bool:
+    """Return whether a pipe has only calls of kubectl, and begins with `kubectl get`."""
+    calls = [kubectl_arguments(line.words) for line in lines]
+    if None in calls or any(line.stdin is not None for line in lines):
+        return False
+    return leading_arguments(calls[0] or [])[:1] == ["get"]
+
+
+def require_other_files(words: Sequence[str], saved_files: Collection[str]) -> None:
+    """Raise ShellError if a command may read a file that the script has written.
+
+    Nothing is really written, so the file on the disk is missing or has other contents.
+    """
+    flags = parse_flags(kubectl_arguments(words) or [], "filename,f=", strict=False)
+    paths = ",".join(flags.get("filename", ())).split(",")
+    may_be_folder = any(
+        path not in ("", "-") and not path.endswith((".json", ".yaml", ".yml")) for path in paths
+    )
+    if may_be_folder or any(file in word for word in words for file in saved_files):
+        problem = "kschedx cannot read a file that the script writes, or a folder that may have it"
+        raise ShellError(problem, "leave out the command that saves the file")
+
+
 def piped_manifest(words: Sequence[str]) -> str:
-    """Return what `kubectl create KIND --dry-run=client -o yaml` prints.
+    """Return what `kubectl create KIND --dry-run=client -o yaml` or `printf %s TEXT` prints.
 
     Raises a UsageError, such as ShellError, for any other command or one that cannot be read.
     """
+    match words:
+        case ["printf", "%s", text]:
+            return text
     arguments = kubectl_arguments(words)
     if arguments is None:
         raise unsupported_program_error(words, "before a pipe", _MANIFEST_INSTEAD)
@@ -102,6 +135,6 @@ def piped_manifest(words: Sequence[str]) -> str:
     is_printed = is_dry_run and call.text("output") in ("yaml", "json")
     copies_cluster_object = "from" in call.flags  # as in `create job --from=cronjob/NAME`
     if not (call.verb.startswith("create ") and is_printed) or copies_cluster_object:
-        problem = "a pipe into kubectl is read only after create KIND --dry-run=client -o yaml"
+        problem = "a pipe into kubectl is read only after get, or create --dry-run=client -o yaml"
         raise ShellError(problem, _MANIFEST_INSTEAD)
     return json.dumps(printed_manifest(call))

@@ -47,6 +47,8 @@ _REDIRECTION: Final = r"(&>>?|[0-9]*+(?:<<[<-]?|>>|[<>]&?))(?!\()(?:[ \t]|\\\n)*
 _OPERATOR: Final = r"\n|&&|\|\||\|&|;;|[;&|)]|\((?!\()"
 _HARMLESS_REDIRECTION: Final = lazy_compile(r"[12&]?>>?/dev/null|>&/dev/null|2>&1|1?>&2")
 """The supported redirections of output: to /dev/null, or between stdout and stderr."""
+_SAVING_REDIRECTION: Final = lazy_compile(r">>?saved-[a-z0-9.-]+\.json")
+"""The redirection with which a fix saves a copy of an object before it deletes it."""
 _BRACES_OR_TILDE: Final = lazy_compile(r"\{[^{}]*(,|\.\.)|^~")
 """What bash would expand in an unquoted word: `{a,b}`, `{1..3}` or a leading `~`."""
 _WRITE_OUT_HINT: Final = "write out the value, or give it with --env NAME=VALUE"
@@ -177,7 +179,8 @@ class _Scanner:
             pending.append(_HereDocument(line, target, operator == "<<-", []))
             return ShellToken(TokenKind.INPUT, line, word=pending[-1].body)
         text = operator + _literal_text(target)
-        if is_literal and _HARMLESS_REDIRECTION.fullmatch(text):
+        is_supported = _HARMLESS_REDIRECTION.fullmatch(text) or _SAVING_REDIRECTION.fullmatch(text)
+        if is_literal and is_supported:
             return ShellToken(TokenKind.OUTPUT, line, text)
         hint = "leave it out" if ">" in operator else "name the file with -f, or use -f - <<EOF"
         unknown = self._refuse(line, "a redirection, except to /dev/null", hint)

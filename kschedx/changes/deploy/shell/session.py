@@ -11,8 +11,10 @@ from collections.abc import Callable, Sequence
 from typing import ParamSpec, TypeVar
 
 from kschedx.base.errors import KschedxError
+from kschedx.base.record import replace
 from kschedx.changes.deploy.commands import Command, CommandRunner, KnownResult
 from kschedx.changes.deploy.errors import NoObjectError, ShellError
+from kschedx.changes.deploy.kubectl.copies import parse_copy
 from kschedx.changes.deploy.kubectl.flags import leading_arguments, parse_call
 from kschedx.changes.deploy.kubectl.query import Query, parse_query
 from kschedx.changes.deploy.kubectl.reader import ONLY_READS
@@ -104,6 +106,30 @@ class ShellSession:
         """Return what a `kubectl create --dry-run` before a pipe prints. Raises KschedxError."""
         program, *arguments = line.words or ("",)
         return piped_manifest((program, *self._lines.default_arguments(line), *arguments))
+
+    def run_copy(self, get: Line, patches: Sequence[Line], last: Line) -> bool:
+        """Run `kubectl get | kubectl patch --local | last`, and return whether it succeeds."""
+        copy = None
+        if not any(map(has_unknown_value, (get, *patches))):
+            get_arguments, *patch_arguments = (
+                (*self._lines.default_arguments(line), *(kubectl_arguments(line.words) or ()))
+                for line in (get, *patches)
+            )
+            copy = self.attempt(parse_copy, get_arguments, patch_arguments)
+        if copy is None:  # the pipe has been refused already
+            return self.run(replace(last, stdin=UNKNOWN))
+        self._commands_of(get)  # it must be for the same cluster as the other commands
+        if self._runner.is_rehearsal or self._runner.has_stopped or self.is_skipping:
+            return self.run(replace(last, stdin=copy.sample()))
+        try:
+            manifest = copy.manifest(self._runner.server())
+        except RefusedError as error:  # nothing reaches the last command, which then fails too
+            request = Request(refusals=[error])
+            return self._runner.run(KnownResult(line=get.number, verb="get", request=request))
+        except KschedxError as error:
+            self._refuse(error)
+            return True
+        return self.run(replace(last, stdin=manifest))
 
     def _answer_query(self, query: Query, line: int) -> tuple[str, bool]:
         """Return what a query prints in the simulated cluster, and whether it succeeds."""

@@ -55,6 +55,8 @@ class SimpleCommand(Record):
     """The text of the command's here-document; None if it has none."""
     redirects_output: bool = False
     """Whether its standard output is discarded, or mixed with its errors."""
+    saved_files: tuple[str, ...] = ()
+    """The files to which it writes its output."""
 
 
 class Pipeline(Record):
