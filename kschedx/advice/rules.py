@@ -69,6 +69,7 @@ from kschedx.advice.trials.fix_rule import (
     TOO_COSTLY,
     FixRule,
 )
+from kschedx.advice.trials.recreation import recreates_refused_object
 from kschedx.model.cluster.claims import exclusive_claims
 from kschedx.model.cluster.mutations.example import stored_workload
 
@@ -385,6 +386,11 @@ FIX_RULES: Final = (
     # Law 3: the fix works as it is printed.
     _before_simulation(
         "not-provable", "The input lacks the fields that would prove it.", conditions.is_unprovable
+    ),
+    _before_simulation(
+        "refused-anew",
+        "It recreates a pod or a claim, and the API server would refuse the new one.",
+        recreates_refused_object,
     ),
     FixRule(
         "unknown-field", "A field that the input lacks could defeat it.", _depends_on_unknown_field

@@ -91,14 +91,17 @@ def _with_keys(snapshot: Snapshot, writes: Sequence[Write], cluster: ClusterConn
     names = required_config_objects(writes, snapshot)[:_MAX_OBJECTS]
     results = in_parallel(lambda name: read_keys(cluster, *name), names, MAX_PARALLEL_REQUESTS)
     keys_by_name: dict[tuple[str, str, str], frozenset[str] | None] = {}
+    immutable = set()
     for name, result in zip(names, results, strict=True):
         # If the keys cannot be read, the result says whether the object may exist all the same.
         # With True, the name gets no entry, so that its keys stay unknown.
         if not isinstance(result, bool):
-            keys_by_name[name] = result
+            keys_by_name[name] = result.names
+            if result.is_immutable:
+                immutable.add(name)
         elif not result:
             keys_by_name[name] = None  # The object does not exist.
-    return replace(snapshot, read_keys=keys_by_name)
+    return replace(snapshot, read_keys=keys_by_name, immutable_objects=frozenset(immutable))
 
 
 def _with_dry_runs(

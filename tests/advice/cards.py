@@ -96,14 +96,19 @@ def _first_with(codes, fixes):
 
 def output_of(items, *arguments, manifests=(), script=""):
     """Return what a command prints about a complete cluster. `manifests` are in change.json."""
+    answer = answer_of(items, *arguments, manifests=manifests, script=script)
+    assert answer.out, answer.err
+    return answer.out
+
+
+def answer_of(items, *arguments, manifests=(), script=""):
+    """Like `output_of`, but return the whole answer, which may be an error."""
     verb, *rest = arguments
     stdin = io.TextIOWrapper(io.BytesIO(script.encode()))
     with TemporaryDirectory() as folder, chdir(folder), mock.patch("sys.stdin", stdin):
         Path("cluster.json").write_text(json.dumps(_as_list(items)))
         Path("change.json").write_text(json.dumps(_as_list(manifests)))
-        answer = ask(verb, "-f", "cluster.json", "--complete", *rest)
-    assert answer.out, answer.err
-    return answer.out
+        return ask(verb, "-f", "cluster.json", "--complete", *rest)
 
 
 def _as_list(items):

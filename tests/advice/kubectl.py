@@ -191,6 +191,8 @@ class Objects:
             case ["kubectl", "patch", workload, "-n", namespace, _, "-p", _]:
                 kind, _, name = workload.partition("/")
                 self._patch_template(kind, name, namespace, operations_of(words))
+            case ["kubectl", "get", "pod", name, "-n", namespace, "-o", "json", ">>", _]:
+                self.find("Pod", name, namespace)  # saving a copy changes nothing
             case ["kubectl", "get", "pod", name, "-n", namespace, "-o", "json", "|", *rest]:
                 self._replace(self.find("Pod", name, namespace), rest)
             case _:
@@ -244,7 +246,7 @@ class Objects:
 
     def _replace(self, pod: Object, pipe: list[str]) -> None:
         """`... | kubectl patch --local ... | kubectl replace --force -f -`."""
-        while pipe != ["kubectl", "replace", "--force", "-f", "-"]:
+        while pipe != ["kubectl", "replace", "--force", "--cascade=orphan", "-f", "-"]:
             match pipe:
                 case ["kubectl", "patch", "--local", "-f", "-", kind, "-p", body, _, _, "|", *pipe]:
                     patch = json.loads(body)

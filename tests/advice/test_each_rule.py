@@ -25,11 +25,11 @@ from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.base.record import replace
 from tests import builders
 from tests.advice.cards import of_cell, of_release, why
-from tests.advice.objects import namespaced
+from tests.advice.objects import namespaced, quota
 from tests.advice.order_cases import option
 from tests.changes.detection.changes import CHANGES
 from tests.questions import FIXTURES, QUESTIONS, ask, shared_reading
-from tests.replay.simulate.clusters import deployment, node
+from tests.replay.simulate.clusters import deployment, node, pod
 
 CARD, DETAILS, WARNINGS = "on the card", "in the details", "in the warnings"
 SEARCH = "kschedx.advice.trials.search"
@@ -64,6 +64,10 @@ def beside_new_node(*candidates, **facts):
     """Return a problem that has these candidates, and a harmless one that reaches the goal."""
     known = [*candidates, option(RemedyKind.GROW_POOL)]
     return lambda: advise(ManualProblem(known, ProblemFacts(**facts)))
+
+
+def bare_pod_older_than_its_quota():
+    why([node("n1", "2"), quota({"limits.memory": "40Gi"}), pod("p", "2200m")], "p")
 
 
 def new_selector_of_a_small_node():
@@ -179,6 +183,7 @@ CASES = {
     "answers-the-verdict": Case(change("database-before-tools"), "restart-elsewhere"),
     "whole": Case(cell("try", "lower-quota.cronjob"), "lower-request"),
     "not-provable": Case(pasted("cordoned-1.34.txt"), "label-node", WARNINGS),
+    "refused-anew": Case(bare_pod_older_than_its_quota, "lower-request"),
     "unknown-field": Case(pasted("cordoned-1.34.txt"), "uncordon"),
     "undone-by-helm": Case(
         beside_new_node(replace(STRATEGY, is_undone_by_helm=True)), "set-strategy"

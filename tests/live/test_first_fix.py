@@ -62,6 +62,7 @@ def repair(mistake: Mistake, namespace: Namespace, plane: ControlPlane, kubectl:
     screen, commands = ask(*question).out, ask(*question, "--fix", str(number)).out
     pasted = subprocess.run(
         ["bash", "-eo", "pipefail", "-c", commands],
+        cwd=plane.kubeconfig.parent,  # a fix may save a copy of an object
         capture_output=True,
         text=True,
         timeout=60,

@@ -113,7 +113,11 @@ def test_pasted_plan_makes_all_promised_pods_ready(first, plane, tmp_path):
 
     pasted = [
         subprocess.Popen(
-            ["bash", "-c", script], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
+            ["bash", "-c", script],
+            cwd=tmp_path,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
         )
         for script in scripts.values()
     ]

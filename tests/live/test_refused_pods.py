@@ -70,7 +70,7 @@ def test_first_tested_fix_gets_the_pods_created(
     script = ask("why", f"{case.plural}/web", "--fix", str(number), *access).out
     shell = {"KUBECONFIG": str(plane.kubeconfig), "PATH": f"{binaries}:{os.environ['PATH']}"}
 
-    subprocess.run(["bash", "-ec", script], env=shell, check=True)
+    subprocess.run(["bash", "-ec", script], env=shell, cwd=plane.kubeconfig.parent, check=True)
 
     where = f"{path(name, case.plural, GROUPS[case.plural])}/web"
     if case.plural == "cronjobs":  # rather than wait for its next run

@@ -29,7 +29,7 @@ from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.node import Node, Taint
 from kschedx.model.api.quantity import PODS
 from kschedx.model.cluster.placement import HOSTNAME, ZONE, is_zone_label
-from kschedx.model.cluster.printed_commands import create_command, join_commands, replace_command
+from kschedx.model.cluster.printed_commands import copy_command, create_command, join_commands
 from kschedx.model.ecosystem.clouds import (
     EKS,
     GOOGLE,
@@ -338,7 +338,7 @@ def with_machine_set(step: Step, edit: AddNode, wording: Wording, maximum: int =
     patch = {"metadata": {"name": NEW_POOL, **_NOT_COPIED}, "spec": spec}
     namespace = pool.names.get("namespace", "NAMESPACE")
     original = pool.names.get("name", "NAME"), "-n", namespace
-    command = replace_command((MACHINE_SET, *original), patch, then=["create"])
+    command = copy_command((MACHINE_SET, *original), patch)
     if maximum:
         command = join_commands((command, create_command(_machine_autoscaler(namespace, maximum))))
     hints = Row(Label.NOTE, pool.kind.note), *lookup_rows(pool.kind.cloud, command, pool.names)

@@ -31,11 +31,12 @@ from kschedx.base.similar import likely_intended_name
 from kschedx.base.words import inflect, join_few_names, noun_and_names
 from kschedx.diagnosis.explain.forecasts.deletions import volumes_deleted_with, with_empty_claims
 from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.api.json_patch import Operation, apply_patch
+from kschedx.model.api.json_patch import Operation, apply_patch, escape_key
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import Quantity
 from kschedx.model.api.storage import (
+    BETA_CLASS_ANNOTATION,
     NO_PROVISIONER,
     WAIT_FOR_FIRST_CONSUMER,
     ClaimResources,
@@ -49,10 +50,12 @@ from kschedx.model.api.storage import (
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.claims import (
     bound_to_each_other,
+    ephemeral_volume_for,
     is_claim_named_after,
     recreate_unbound,
     storage_class_name,
     volume_of,
+    with_storage_class,
 )
 from kschedx.model.cluster.names import relative_name
 from kschedx.model.cluster.ownership import template_owner
@@ -120,10 +123,15 @@ def _late_binding_version(name: str, cluster: ClusterView) -> list[StorageClass]
     return [replace(storage_class, volume_binding_mode=WAIT_FOR_FIRST_CONSUMER)]
 
 
-def _class_patch(index: int, name: str) -> tuple[Operation, ...]:
+def _class_patch(workload: Workload, index: int, name: str) -> tuple[Operation, ...]:
     """Return the patch that gives the workload's claim template at `index` this StorageClass."""
-    path = f"{CLAIM_TEMPLATES}/{index}/spec/storageClassName"
-    return ({"op": "add", "path": path, "value": name},)
+    path = f"{CLAIM_TEMPLATES}/{index}"
+    patch: list[Operation] = [{"op": "add", "path": f"{path}/spec/storageClassName", "value": name}]
+    # The old annotation takes precedence over the field.
+    if BETA_CLASS_ANNOTATION in workload.claim_templates[index].metadata.annotations:
+        key = escape_key(BETA_CLASS_ANNOTATION)
+        patch.append({"op": "remove", "path": f"{path}/metadata/annotations/{key}"})
+    return tuple(patch)
 
 
 class _ClaimTemplate(Record):
@@ -138,12 +146,12 @@ class _ClaimTemplate(Record):
 
     def with_class(self, name: str, step: Step) -> Step:
         """Return the step with a first command that gives the template the StorageClass `name`."""
-        if self.claim.spec.storage_class_name == name:
+        if with_storage_class(self.claim, name) == self.claim:
             return step
-        patch = _class_patch(self.index, name)
+        patch = _class_patch(self.owner, self.index, name)
         workload = self.owner.kind.lower(), self.owner.name, "-n", self.owner.namespace
         # The templates are immutable, so the workload is recreated. Its orphaned pods keep running.
-        recreate = replace_command(workload, patch, then=["replace", "--force", "--cascade=orphan"])
+        recreate = replace_command(workload, patch)
         command = join_commands([recreate, step.command])
         return replace(step, target=ObjectIdentity.of(self.owner), patch=patch, command=command)
 
@@ -241,6 +249,8 @@ class RecreateClaim(Edit):
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         # No printed command may delete data, and another pod may have written to a shared claim.
         if not (self.unused and is_claim_named_after(self.claim, pod)):
+            return Step(self.code, self.message)
+        if ephemeral_volume_for(self.claim, pod):  # its controller would be quicker than kubectl
             return Step(self.code, self.message)
         class_name = self.storage_class
         create_class = ""
@@ -400,10 +410,7 @@ class ProvideClaim(KeyedEdit):
         claims = (
             existing.get(key) or self._assumed_claim() for key in (self.claim, *self.other_claims)
         )
-        changed = (
-            replace(claim, spec=replace(claim.spec, storage_class_name=self.storage_class))
-            for claim in claims
-        )
+        changed = (with_storage_class(claim, self.storage_class) for claim in claims)
         return cluster.with_objects([*_late_binding_version(self.storage_class, cluster), *changed])
 
     def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
@@ -413,7 +420,7 @@ class ProvideClaim(KeyedEdit):
         stem = _without_ordinal(self.claim)
         for index, template in enumerate(workload.claim_templates):
             if stem == f"{workload.namespace}/{template.metadata.name}-{workload.name}-":
-                return apply_patch(workload, _class_patch(index, self.storage_class))
+                return apply_patch(workload, _class_patch(workload, index, self.storage_class))
         return workload
 
     def rows(self, wording: Wording) -> Iterator[Row]:

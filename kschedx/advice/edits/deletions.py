@@ -11,10 +11,11 @@ from typing import ClassVar
 
 from kschedx.advice.edits.edit import Cost, Edit, Step, Wording
 from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.base.record import replace
 from kschedx.base.words import inflect, noun_and_names
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.ownership import pods_in_namespace
-from kschedx.model.cluster.printed_commands import delete_command
+from kschedx.model.cluster.ownership import pods_in_namespace, template_owner
+from kschedx.model.cluster.printed_commands import delete_command, patch_command
 from kschedx.model.cluster.views import ClusterView
 
 
@@ -141,4 +142,12 @@ class RecreatePods(Edit):
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         command = delete_command(self.pods)
-        return Step(self.code, self.message, command=command, deleted_pods=self.pods)
+        step = Step(self.code, self.message, command=command, deleted_pods=self.pods)
+        workload = template_owner(pod, cluster.snapshot)
+        # An operator would take a patch of its workload back.
+        if workload and workload.may_recreate_old_revision and not workload.metadata.controller:
+            patch = {"spec": {"updateStrategy": {"rollingUpdate": {"partition": 0}}}}
+            kind = workload.strategy_resource or workload.kind
+            set_partition = patch_command(kind, workload.namespace, workload.name, patch)
+            return replace(step, prerequisite=set_partition)
+        return step

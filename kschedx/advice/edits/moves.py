@@ -13,8 +13,13 @@ from typing import ClassVar, Final, Self
 
 from kschedx.advice.edits.edit import Cost, Edit, Edits, KeyedEdit, Step, Wording
 from kschedx.advice.edits.move_price import MovePrice, count_ready
+from kschedx.advice.kubectl.admission import pod_refusal
 from kschedx.advice.kubectl.diffs import Diff, field_diff, source_row
-from kschedx.advice.kubectl.recreation import find_recreatable, still_waits_command
+from kschedx.advice.kubectl.recreation import (
+    find_recreatable,
+    leftover_commands,
+    still_waits_command,
+)
 from kschedx.advice.kubectl.scalers import scaler_edit
 from kschedx.advice.kubectl.shell import IF_LAST_SUCCEEDED, with_cleanup
 from kschedx.advice.remedy_kinds import RemedyKind
@@ -462,12 +467,17 @@ class _Hold(Record):
         source = managed_by(pod, snapshot)
         file = f"saved-{pod.namespace}.{pod.name}.json"
         can_be_recreated = find_recreatable(ObjectIdentity.of(pod), pod, snapshot)
-        if not can_be_recreated or (source and source.reverts):
+        if not can_be_recreated or pod_refusal(pod, snapshot) or (source and source.reverts):
             return _Instructions()  # something would be lost, or a tool would bring the pod back
         if "/" in file:
             return _Instructions()  # an invalid name would lead into another directory
         save = kubectl("get", "pod", pod.name, "-n", pod.namespace, "-o", "json")
-        steps = still_waits_command(pod), f"{save} > {shlex.quote(file)}", delete_command([pod.key])
+        steps = (
+            still_waits_command(pod),
+            f"{save} > {shlex.quote(file)}",
+            delete_command([pod.key], "--cascade=orphan"),
+            *leftover_commands(pod, snapshot),
+        )
         note = Row(Label.NOTE, f"afterwards, create it again from {file}")
         return _Instructions(join_commands(steps), (note,))
 

@@ -37,6 +37,7 @@ from kschedx.model.cluster.printed_commands import delete_command, join_commands
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.round_amounts import round_amounts, smallest_amount
 from kschedx.model.cluster.views import ClusterView
+from kschedx.model.snapshot.snapshot import Snapshot
 
 _OVERCOMMITTABLE: Final = frozenset({CPU, MEMORY, EPHEMERAL_STORAGE})
 """The resources for which a container's limit may be higher than its request."""
@@ -143,6 +144,8 @@ class LowerRequest(LowerAmount, PodEdit):
     """
     is_unused: bool = False
     """Whether the measured usage of the workload's pods shows that they need no more."""
+    lowers_pod_request: bool = False
+    """Whether the pod-level request follows, as the API server sums it from the containers."""
 
     @property
     def remedy(self) -> RemedyKind:
@@ -247,6 +250,8 @@ class LowerRequest(LowerAmount, PodEdit):
         )
 
     def apply_to_pod(self, pod: Pod) -> Pod:
+        if self.lowers_pod_request:
+            pod = without_pod_request(pod, self.resource)
         return pod.with_containers(self._lower_request)
 
     def for_workload(self, item: Workload, stored: Workload | None) -> Edit | None:
@@ -303,6 +308,27 @@ class LowerRequest(LowerAmount, PodEdit):
                 options = "-c", self.container, f"--requests={amounts}", *limits
                 return kubectl("set", "resources", *workload, *options)
         return ""  # an init container is changed with a patch instead
+
+
+def is_pod_request_summed(pod: Pod, resource: str, snapshot: Snapshot) -> bool:
+    """Return whether the pod has a pod-level request that its template lacks.
+
+    If a template has pod-level limits, the API server fills in the sum of the containers' requests.
+    """
+    if pod.spec.resources is None or resource not in pod.spec.resources.requests:
+        return False
+    template = template_made_from(pod, snapshot)
+    stated = template.spec.resources if template else None
+    return stated is not None and resource not in stated.requests
+
+
+def without_pod_request(pod: Pod, resource: str) -> Pod:
+    """Return the pod without its pod-level request for the resource, so its containers count."""
+    resources = pod.spec.resources
+    if resources is None or resource not in resources.requests:
+        return pod
+    requests = {name: amount for name, amount in resources.requests.items() if name != resource}
+    return pod.with_spec(resources=replace(resources, requests=requests))
 
 
 def mildest_fitting_cut(

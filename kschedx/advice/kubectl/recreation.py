@@ -3,23 +3,29 @@
 For example, the cpu request of a Pending pod without a controller is changed by piping `kubectl
 get` through `kubectl patch --local` into `kubectl replace --force`. Users paste these commands, so
 they must not destroy work or data. That is checked when a command is built, and some commands check
-it again when they run.
+it again when they run. `admission.py` tells whether the new object would be accepted.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any, Final
 
-from kschedx.model.api.json_patch import Operation
+from kschedx.model.api.devices import ResourceClaim
+from kschedx.model.api.json_patch import Operation, apply_patch, json_patch
+from kschedx.model.api.kueue import KueueWorkload
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
+from kschedx.model.api.volcano import PodGroup
 from kschedx.model.api.workloads.job import CronJob, Job
 from kschedx.model.api.workloads.workload import Workload, runs_on_schedule
-from kschedx.model.cluster.claims import BINDING_ANNOTATIONS, claim_name
-from kschedx.model.cluster.ownership import Owner, owner_of, pods_of
+from kschedx.model.cluster.claims import BINDING_ANNOTATIONS, claim_name, ephemeral_claims
+from kschedx.model.cluster.mutations.mutation import without_label_keys
+from kschedx.model.cluster.ownership import Owner, owner_of, pods_of, template_of
 from kschedx.model.cluster.printed_commands import (
     DELETE_IF_FOUND_OPTIONS,
+    copy_command,
+    delete_command,
     join_commands,
     kubectl,
     patch_command,
@@ -30,16 +36,19 @@ from kschedx.model.snapshot.snapshot import Snapshot
 
 _MAX_DELETED_JOBS: Final = 20
 """The most Jobs that one command names."""
-_COMPUTED_IN_POD: Final = {"spec": dict.fromkeys(("nodeName", "priority", "preemptionPolicy"))}
-"""A merge patch that removes what the cluster has set. The API server rejects other values."""
-_UID_LABELS: Final = {
-    "labels": dict.fromkeys(("controller-uid", "batch.kubernetes.io/controller-uid"))
+_COMPUTED_IN_POD: Final = {
+    "spec": dict.fromkeys(("nodeName", "priority", "preemptionPolicy", "ephemeralContainers"))
 }
-_COMPUTED_IN_JOB: Final = {
-    "metadata": _UID_LABELS,
-    "spec": {"selector": None, "template": {"metadata": _UID_LABELS}},
+"""A merge patch that removes what the cluster or `kubectl debug` has set in a pod."""
+_UID_LABELS: Final = ("controller-uid", "batch.kubernetes.io/controller-uid")
+_NAME_LABELS: Final = ("job-name", "batch.kubernetes.io/job-name")
+_MADE_FOR_POD: Final = {ResourceClaim: "resourceclaim", KueueWorkload: "workloads.kueue.x-k8s.io"}
+"""The kinds of which controllers create new objects for a new pod, with kubectl's name of each."""
+_MADE_FOR_JOB: Final = {
+    KueueWorkload: "workloads.kueue.x-k8s.io",
+    PodGroup: "podgroups.scheduling.volcano.sh",
 }
-"""A merge patch that removes the selector and the labels that hold the old Job's uid."""
+"""The same for a new Job."""
 
 
 def find_recreatable(target: ObjectIdentity, pod: Pod, snapshot: Snapshot) -> Object | None:
@@ -89,15 +98,81 @@ def recreate_command(item: Object, patch: Sequence[Operation], snapshot: Snapsho
     if not runs_on_schedule(item):
         if not _loses_nothing(item, snapshot):
             return ""
-        computed = _COMPUTED_IN_POD if isinstance(item, Pod) else _COMPUTED_IN_JOB
         arguments = item.kind_name.lower(), item.name, "-n", item.namespace
-        return replace_command(arguments, patch, computed)
+        if isinstance(item, Pod):
+            as_written = _without_merged_keys(apply_patch(item, patch))
+            recreate = replace_command(arguments, (*patch, *as_written), _COMPUTED_IN_POD)
+        else:
+            recreate = replace_command(arguments, patch, _without_old_selector(item))
+        return join_commands([recreate, *leftover_commands(item, snapshot)])
     commands = [patch_command(item.kind_name, item.namespace, item.name, patch)]
     if stuck := jobs_to_delete(item, snapshot):
         commands.append(
             kubectl("delete", "job", *stuck, "-n", item.namespace, "--ignore-not-found")
         )
     return join_commands(commands)
+
+
+def _without_merged_keys(pod: Pod) -> list[Operation]:
+    """Return the patch that takes the `matchLabelKeys` out of a stored pod's label selectors.
+
+    The API server has merged them in, and refuses a new pod that has a key in both places.
+    """
+    patch = json_patch(pod.spec, without_label_keys(pod.spec), "/spec")
+    return [change for change in patch if "/labelSelector/matchExpressions" in change["path"]]
+
+
+def _without_old_selector(job: Object) -> dict[str, Any]:
+    """Return the merge patch after which the API server generates a new selector for a Job.
+
+    A manual selector goes too. With it, the new Job would adopt the old pods, and count their
+    deletion as a failure.
+    """
+    labels = template_of(job).metadata.labels
+    other_names = [key for key in _NAME_LABELS if labels.get(key, job.name) != job.name]
+    metadata = {"labels": dict.fromkeys((*_UID_LABELS, *other_names))}
+    spec = {"selector": None, "manualSelector": None, "template": {"metadata": metadata}}
+    return {"metadata": metadata, "spec": spec}
+
+
+def leftover_commands(item: Object, snapshot: Snapshot) -> Iterator[str]:
+    """Yield the commands that delete what controllers have made for a pod or a Job that is gone.
+
+    `--cascade=orphan` keeps all that the object owns, such as its ConfigMaps. But the new object
+    gets its own pods and generated claims, and the old ones would be in their way.
+    """
+    made_kinds: dict[Any, str] = dict(_MADE_FOR_POD if isinstance(item, Pod) else _MADE_FOR_JOB)
+    names_by_kind = {
+        resource: _owned_names(item, kind, snapshot) for kind, resource in made_kinds.items()
+    }
+    if isinstance(item, Pod):
+        ephemeral = {claim.name for claim in ephemeral_claims(item)}
+        owned_claims = _owned_names(item, PersistentVolumeClaim, snapshot)
+        names_by_kind["pvc"] = [name for name in owned_claims if name in ephemeral]
+    elif uid_label := _label_with_uid(item):
+        yield kubectl("delete", "pod", "-n", item.namespace, "-l", uid_label)
+    elif pods := _owned_names(item, Pod, snapshot):
+        yield delete_command((f"{item.namespace}/{name}" for name in pods), "--ignore-not-found")
+    for resource, names in names_by_kind.items():
+        if names:
+            yield kubectl(
+                "delete", resource, *names, "-n", item.namespace, *DELETE_IF_FOUND_OPTIONS
+            )
+
+
+def _label_with_uid(job: Object) -> str:
+    """Return the label, as "key=value", that only this Job's pods have; empty if there is none."""
+    labels = template_of(job).metadata.labels
+    uid = job.metadata.uid
+    return next((f"{key}={uid}" for key in _UID_LABELS if labels.get(key) == uid), "")
+
+
+def _owned_names(owner: Object, kind: type[Object], snapshot: Snapshot) -> list[str]:
+    return sorted(
+        item.name
+        for item in snapshot.in_namespace(kind, owner.namespace).values()
+        if any(reference.uid == owner.metadata.uid for reference in item.metadata.owner_references)
+    )
 
 
 def jobs_to_delete(cron: Object, snapshot: Snapshot) -> list[str]:
@@ -164,4 +239,4 @@ def copy_class_command(original: str, name: str, fields: Mapping[str, str] | Non
     The copy has no annotations, and so is never the default class.
     """
     patch = {"metadata": {"name": name, "annotations": None, "labels": None}, **(fields or {})}
-    return replace_command(("storageclass", original), patch, then=["create"])
+    return copy_command(("storageclass", original), patch)

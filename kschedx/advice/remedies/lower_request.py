@@ -26,9 +26,11 @@ from kschedx.advice.edits.resources import (
     LowerOverhead,
     LowerPodRequest,
     LowerRequest,
+    is_pod_request_summed,
     lower_request_amounts,
     mildest_fitting_cut,
     request_of,
+    without_pod_request,
 )
 from kschedx.advice.edits.workloads import SetStrategy
 from kschedx.advice.remedies.remedy import Remedy
@@ -82,6 +84,9 @@ def _cuts_for_full_node(
     free = cause.allocatable - cause.used
     pod = rejected.pod.pod
     cluster = rejected.cluster
+    is_summed = is_pod_request_summed(pod, cause.resource, cluster.snapshot)
+    if is_summed:
+        pod = without_pod_request(pod, cause.resource)
     edits_of_whole_pod = (
         InitStepsFirst.of(pod),
         LowerPodRequest.of(pod, cause.resource, free, cluster),
@@ -99,7 +104,8 @@ def _cuts_for_full_node(
         cut = mildest_fitting_cut(pod, container, cause.resource, excess_of, followers)
         if cut is None:
             continue
-        cut = replace(cut, keeps_limit=bool(operator_of_pod(pod, cluster.snapshot)))
+        is_operated = bool(operator_of_pod(pod, cluster.snapshot))
+        cut = replace(cut, keeps_limit=is_operated, lowers_pod_request=is_summed)
         if edit := _cut_where_request_is_set(cut, rejected):
             yield edit
 

@@ -11,6 +11,7 @@ from typing import ClassVar, Final
 
 from kschedx.advice.edits.claims import ProvideClaim, RecreateClaim
 from kschedx.advice.edits.edit import Cost, Edit, Edits, KeyedEdit, Step
+from kschedx.advice.edits.ephemeral_volumes import where_claim_is_defined
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
@@ -90,7 +91,8 @@ def _provide_missing_claims(attempt: Attempt, cluster: ClusterView) -> Iterator[
         # Of the classes that work, the search keeps the first, so only the likeliest are tried.
         similar_classes = closest_names(missing_class, late_binding_classes, 1)
         for name in similar_classes or late_binding_classes[:_MAX_CLASSES]:
-            yield (ProvideClaim.of(cause.claim, name, cluster),)
+            edit = ProvideClaim.of(cause.claim, name, cluster)
+            yield (where_claim_is_defined(edit, attempt.pod.pod),)
 
 
 def _recreate_unreachable_claim(

@@ -15,8 +15,9 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.goal import Goal
 from kschedx.advice.trials.search import Trial
 from kschedx.base.record import replace
-from kschedx.base.words import capitalized, inflect, join_all, join_few_names
+from kschedx.base.words import capitalized, inflect, join_all, join_few_names, noun_and_names
 from kschedx.changes.verdicts.risk import RiskCode
+from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.start_obstacles import KeyMismatch
 from kschedx.model.snapshot.admission.requirements import RequiredObject, requirements_of
 from kschedx.replay.simulate.live_pod import LivePod
@@ -39,6 +40,8 @@ def provide_missing_keys(goal: Goal) -> Iterator[Trial]:
             obstacle = world.cannot_start.get(live.pod.metadata.uid)
             if not (obstacle and obstacle.is_certain and obstacle.requirement):
                 continue
+            if obstacle.keys and obstacle.keys.is_immutable:
+                return  # `suggest_new_object` has the advice for that
             missing = obstacle.requirement
             address = (missing.kind, live.pod.namespace, missing.name)
             exists = bool(missing.key)  # a key is reported only for an object that exists
@@ -83,9 +86,25 @@ def suggest_existing_keys(keys: KeyMismatch | None) -> Iterator[ManualStep]:
         )
 
 
+def suggest_new_object(keys: KeyMismatch | None) -> Iterator[ManualStep]:
+    """Yield the advice for an immutable object, which cannot get the missing keys; else nothing."""
+    if keys and keys.is_immutable:
+        source = keys.source
+        yield ManualStep(
+            f"Create a copy of {source} that has the {noun_and_names('key', keys.lacking)}, "
+            "and let the pods use the copy",
+            (Row(Label.NOTE, f"{source} is immutable, so it cannot get another key"),),
+            result="the pod starts",
+            remedy=RemedyKind.CREATE_MISSING,
+        )
+
+
 def steps_for_missing_keys(keys: KeyMismatch, namespace: str) -> Iterator[ManualStep]:
     """Yield the steps for a workload without a rollout to simulate, such as a CronJob."""
     yield from suggest_existing_keys(keys)
+    if keys.is_immutable:
+        yield from suggest_new_object(keys)
+        return
     edit = ProvideKeys(keys.source.kind, namespace, keys.source.name, keys.lacking, exists=True)
     step = ManualStep(
         capitalized(edit.message),

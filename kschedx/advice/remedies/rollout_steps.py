@@ -13,7 +13,7 @@ from kschedx.advice.edits.manual import ManualStep, reading_step
 from kschedx.advice.edits.rollback import UndoRollout
 from kschedx.advice.kubectl import checks
 from kschedx.advice.prices import with_price_and_context
-from kschedx.advice.remedies.provide_keys import suggest_existing_keys
+from kschedx.advice.remedies.provide_keys import suggest_existing_keys, suggest_new_object
 from kschedx.advice.remedies.roll_back import rollback_fix
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.outcomes import OutcomeSimulator
@@ -36,6 +36,7 @@ def advice_for_rollout(stuck: StuckRollout, fixes: Sequence[Candidate]) -> Itera
     obstacle = stuck.worst.world.cannot_start.get(stuck_pod.uid) if stuck_pod else None
     if obstacle:
         yield from map(Candidate.of_manual_step, suggest_existing_keys(obstacle.keys))
+        yield from map(Candidate.of_manual_step, suggest_new_object(obstacle.keys))
 
 
 def rollback_for_stuck_rollout(stuck: StuckRollout) -> Iterator[Candidate]:

@@ -52,7 +52,7 @@ class ShrinkClaimTemplate(Edit):
         step = self.workload_step(workload)
         name = ("statefulset", workload.name, "-n", workload.namespace)
         # volumeClaimTemplates is immutable, so the StatefulSet is recreated. Its pods keep running.
-        command = replace_command(name, step.patch, then=("replace", "--force", "--cascade=orphan"))
+        command = replace_command(name, step.patch)
         return replace(step, command=command)
 
 

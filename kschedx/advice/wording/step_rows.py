@@ -16,7 +16,8 @@ from typing import Any, Final
 from kschedx.advice.commands.lasting import LastingStep
 from kschedx.advice.edits.deletions import RecreatePods
 from kschedx.advice.edits.drains import SetOperatorField
-from kschedx.advice.edits.edit import KUBELET, Step, Wording
+from kschedx.advice.edits.edit import KUBELET, PodEdit, Step, Wording
+from kschedx.advice.kubectl.admission import unchecked_security_level
 from kschedx.advice.kubectl.as_written import ObjectChange
 from kschedx.advice.kubectl.diffs import Diff, field_diff, object_diff
 from kschedx.advice.kubectl.recreation import find_recreatable
@@ -24,6 +25,7 @@ from kschedx.base.record import replace
 from kschedx.base.words import inflect
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.json_patch import Operation, as_document, patched_document
+from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Scalable
 from kschedx.model.cluster.operators import find_object
 from kschedx.model.cluster.ownership import manifest_pod_spec, pod_owner_kind
@@ -58,9 +60,18 @@ def step_consequence_rows(lasting_steps: Sequence[LastingStep], wording: Wording
     for lasting in lasting_steps:
         yield from (row for row in lasting.rows if row.label is not Label.IN_GIT)
         yield from _follow_up_rows(lasting.step, wording)
+    if any(_recreates_pod(lasting.step) for lasting in lasting_steps):
+        level = unchecked_security_level(wording.pod, wording.cluster.snapshot)
+        if level:
+            yield Row(Label.UNSURE, f"whether the new pod passes Pod Security level {level}")
     deletes_pod = any(lasting.step.code == RecreatePods.code for lasting in lasting_steps)
     if any(lasting.may_keep_pod for lasting in lasting_steps) and not deletes_pod:
         yield Row(Label.NOTE, "afterwards, delete the pod if its operator does not replace it")
+
+
+def _recreates_pod(step: Step) -> bool:
+    is_for_pod = step.target is not None and step.target.kind == Pod.kind_name
+    return is_for_pod and isinstance(step.edit, PodEdit) and bool(step.command)
 
 
 def _follow_up_rows(step: Step, wording: Wording) -> Iterator[Row]:

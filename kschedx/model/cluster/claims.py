@@ -13,7 +13,7 @@ servers dropped the field.
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
-from typing import Final
+from typing import Final, TypeVar
 
 from kschedx.base.record import Record, replace
 from kschedx.model.api.meta import Object, ObjectMeta, OwnerReference
@@ -33,12 +33,14 @@ from kschedx.model.api.storage import (
     PersistentVolume,
     PersistentVolumeClaim,
     PersistentVolumeClaimStatus,
+    PersistentVolumeClaimTemplate,
 )
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.label_index import LabelIndex, RequiredLabel, narrowest
 from kschedx.model.snapshot.snapshot import Snapshot
 
 FILESYSTEM: Final = "Filesystem"
+_ClaimT = TypeVar("_ClaimT", PersistentVolumeClaim, PersistentVolumeClaimTemplate)
 AVAILABLE: Final = "Available"
 BINDING_ANNOTATIONS: Final = (
     "pv.kubernetes.io/bind-completed",
@@ -81,6 +83,22 @@ def ephemeral_claims(pod: Pod) -> Iterator[PersistentVolumeClaim]:
             name = claim_name(pod, volume) or ""
             metadata = ObjectMeta(name=name, namespace=pod.namespace, owner_references=(owner,))
             yield PersistentVolumeClaim(metadata=metadata, spec=template.spec)
+
+
+def ephemeral_volume_for(claim: str, pod: Pod) -> str:
+    """Return the name of the pod's ephemeral volume with this claim ("namespace/name"), or ""."""
+    for volume in pod.spec.volumes:
+        if volume.ephemeral is not None and f"{pod.namespace}/{claim_name(pod, volume)}" == claim:
+            return volume.name
+    return ""
+
+
+def with_storage_class(claim: _ClaimT, name: str) -> _ClaimT:
+    """Return a claim or a claim template with this class, and no annotation that overrides it."""
+    annotations = dict(claim.metadata.annotations)
+    annotations.pop(BETA_CLASS_ANNOTATION, None)
+    metadata = replace(claim.metadata, annotations=annotations)
+    return replace(claim, metadata=metadata, spec=replace(claim.spec, storage_class_name=name))
 
 
 def volume_of(claim: str, snapshot: Snapshot) -> PersistentVolume | None:

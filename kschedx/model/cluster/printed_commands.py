@@ -28,7 +28,6 @@ _SHORT_OPTIONS: Final = frozenset(("-c", "-f", "-l", "-L", "-n", "-o", "-p"))
 """The short options that these commands may contain. Each takes the next argument as its value."""
 _SOURCE_OPTIONS: Final = ("-f", "--filename", "--context", "--kubeconfig")
 """The options of kschedx that say which cluster or file to read."""
-_FORCED_REPLACE: Final = ("replace", "--force")
 _LONG_OPTION: Final = lazy_compile(
     r"--(all-containers|all-namespaces|containers|cascade=(foreground|orphan)|to-revision=\d+"
     r"|delete-emptydir-data|disable-eviction|force|grace-period=\d+"
@@ -166,15 +165,31 @@ class ResourcePatch(Record):
         return patch_command(f"{self.kind}.{self.group}", self.namespace, self.name, self.change)
 
 
-def replace_command(
-    item: Sequence[str], *patches: object, then: Sequence[str] = _FORCED_REPLACE
-) -> str:
+def replace_command(item: Sequence[str], *patches: object) -> str:
     """Return a command line that recreates an object, in order to change immutable fields.
 
-    The line gets the object, patches it locally, and pipes it into the kubectl subcommand `then`.
     `item` holds the kubectl arguments that name the object, such as ("pod", "web-0", "-n",
     "default"). Each patch is a JSON patch, or a merge patch if it is a dict.
+
+    kubectl deletes the object before it learns whether the new one is accepted, so the line first
+    saves a copy. It appends to the file, which a second run would otherwise empty once the object
+    is gone. The objects that the old one owns are kept.
     """
+    file = re.sub(r"[^a-z0-9.-]", "-", f"saved-{item[0]}-{item[1]}.json")
+    get = kubectl("get", *item, "-o", "json")
+    recreate = _patched_copy_command(item, patches, ("replace", "--force", "--cascade=orphan"))
+    return join_commands([get and f"{get} >> {file}", recreate])
+
+
+def copy_command(item: Sequence[str], patch: object) -> str:
+    """Return a command line that creates a copy of an object. `patch` must give it a new name."""
+    return _patched_copy_command(item, [patch], ["create"])
+
+
+def _patched_copy_command(
+    item: Sequence[str], patches: Sequence[object], then: Sequence[str]
+) -> str:
+    """Return a pipe that gets an object, patches it locally, and ends in the subcommand `then`."""
     changes = ((_patch_type(patch), "-p", compact_json(patch)) for patch in patches if patch)
     commands = (
         kubectl("get", *item, "-o", "json"),

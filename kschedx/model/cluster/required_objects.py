@@ -110,7 +110,11 @@ class RequiredObjects(Record, dict=True):
         )
         lacking = sorted(needed.difference(keys))
         unused = sorted(set(keys) - needed)
-        return KeyMismatch(target, tuple(lacking), tuple(unused), next(controllers, ""))
+        is_immutable = address in cluster.immutable_objects or (
+            document is not None and document.get("immutable") is True
+        )
+        controller = next(controllers, "")
+        return KeyMismatch(target, tuple(lacking), tuple(unused), controller, is_immutable)
 
     def _requirements(self) -> Iterator[RequiredObject]:
         """Yield the objects and keys that the pods require, possibly with duplicates."""

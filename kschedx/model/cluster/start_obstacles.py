@@ -51,6 +51,8 @@ class KeyMismatch(Record):
     """The keys that the object has, and that the pod does not name."""
     controller: str
     """The object's controller, such as "ExternalSecret db"; empty if none is known."""
+    is_immutable: bool = False
+    """Whether the object has `immutable: true`, so that the API server refuses another key."""
 
 
 class StartObstacle(Record):

@@ -483,3 +483,14 @@ def scaled_kind(target: ScaleTarget) -> str:
     A kind that kschedx does not know is returned as the target spells it.
     """
     return next((kind for kind in WORKLOADS_BY_NAME if target.refers_to_kind(kind)), target.kind)
+
+
+def is_waiting_bare_pod(item: Object) -> bool:
+    """Return whether `item` is a stored pod that has neither a node nor a controller.
+
+    Unlike other pods, it is kept with all its fields. A fix may recreate it, and no template shows
+    whether its security settings and its ServiceAccount would be admitted again.
+    """
+    if not isinstance(item, Pod) or item.spec.node_name:
+        return False
+    return bool(item.metadata.uid) and item.metadata.controller is None

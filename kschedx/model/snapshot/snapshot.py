@@ -249,6 +249,8 @@ class Snapshot(Record):
 
     None means that the object does not exist.
     """
+    immutable_objects: frozenset[tuple[str, str, str]] = frozenset()
+    """The objects in `read_keys` that have `immutable: true`, and so cannot get another key."""
     may_gain_objects: frozenset[str] = frozenset()
     """The namespaces in which a change starts a Job or an operator, which may create Secrets."""
     rewritten: Mapping[tuple[str, str, str], ConfigContents] = field(default_factory=dict)

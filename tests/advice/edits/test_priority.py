@@ -13,7 +13,9 @@ from tests.builders import cluster, pod
 
 CREATE = "kubectl create priorityclass priority-7 --value=7"
 CLASS = '{"op":"add","path":"%s/priorityClassName","value":"priority-7"}'
-COMPUTED = '{"spec":{"nodeName":null,"priority":null,"preemptionPolicy":null}}'
+COMPUTED = (
+    '{"spec":{"nodeName":null,"priority":null,"preemptionPolicy":null,"ephemeralContainers":null}}'
+)
 IN_TEMPLATE = CLASS % "/spec/template/spec"
 
 
@@ -47,7 +49,9 @@ def test_a_recreated_pod_keeps_nothing_that_the_api_server_computed(policy: str)
     made = AllowPreemption(7, "").step(wanted, cluster(wanted))
 
     assert CLASS % "/spec" in made.command
-    assert made.command.endswith(f"{COMPUTED}' -o json | kubectl replace --force -f -")
+    assert made.command.endswith(
+        f"{COMPUTED}' -o json | kubectl replace --force --cascade=orphan -f -"
+    )
 
 
 @pytest.mark.parametrize(

@@ -46,10 +46,12 @@ def test_a_claim_of_a_template_is_made_again() -> None:
 
     assert messages == ["use DeviceClass gpu instead of gpus"]
     assert commands == [
+        "kubectl get resourceclaimtemplate one-gpu -n default -o json "
+        ">> saved-resourceclaimtemplate-one-gpu.json && "
         "kubectl get resourceclaimtemplate one-gpu -n default -o json | kubectl patch --local -f - "
         '--type=json -p \'[{"op":"replace","path":"/spec/spec/devices/requests/0/exactly/'
-        'deviceClassName","value":"gpu"}]\' -o json | kubectl replace --force -f - && '
-        "kubectl delete pod -n default new"
+        'deviceClassName","value":"gpu"}]\' -o json | '
+        "kubectl replace --force --cascade=orphan -f - && kubectl delete pod -n default new"
     ]
 
 

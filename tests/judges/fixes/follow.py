@@ -129,6 +129,7 @@ class World:
             if (
                 command.startswith(("sleep ", "[ $? -eq 0 ]", "result=$?", "[ $result -eq 0 ]"))
                 or "jsonpath={.spec.nodeName}" in command
+                or " >> saved-" in command  # saving a copy changes nothing
             ):
                 continue
             if command.startswith("kubectl get "):

@@ -79,7 +79,7 @@ def test_options_go_to_every_kubectl_and_into_no_argument() -> None:
     )
 
 
-BUILDERS = ("kubectl", "helm", "delete_command", "replace_command", "checks.get")
+BUILDERS = ("kubectl", "helm", "delete_command", "replace_command", "copy_command", "checks.get")
 NOT_FOR_BUILDERS = {
     "flags.py": {"--applyset", "--as", "--cluster", "--kuberc", "--server", "--token", "--user"},
     "helm_values.py": {"--reset-then-reuse-values"},

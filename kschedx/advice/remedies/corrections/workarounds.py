@@ -222,6 +222,16 @@ def _with_claim_expansion(
     )
 
 
+def _old_subdomain_rows(old: Rollable, new: Rollable) -> Iterator[Row]:
+    """Yield how adopted pods get a new serviceName, which by itself starts no rollout."""
+    if new.service_name in ("", old.service_name):
+        return
+    text = f"the pods get DNS names under Service {new.service_name} only when they are replaced"
+    restart_replaces_all = new.replaces_pods and not new.partition
+    how = "run kubectl rollout restart" if restart_replaces_all else "delete them one by one"
+    yield Row(Label.NOTE, f"{text}, so {how} after you apply")
+
+
 def _recreations(
     target: Target, before: Object, manifest: Object, plan: ApplyPlan
 ) -> Iterator[_Workaround]:
@@ -244,7 +254,9 @@ def _recreations(
     pods = _OldPods.of(old, plan)
     rolls_out = new.replaces_pods and new.template != old.template
     then = "and replaces them as in any rollout" if rolls_out else "which keep running"
-    adoption = Row(Label.RESULT, f"the new {name.kind} adopts the pods, {then}")
+    adoption = [Row(Label.RESULT, f"the new {name.kind} adopts the pods, {then}")]
+    if not rolls_out:
+        adoption += _old_subdomain_rows(old, new)
 
     # The old pods cannot stay if there is a new claim template. The controller would keep trying to
     # add the claim to an old pod, and never replace that pod.
@@ -253,7 +265,7 @@ def _recreations(
             yield _Workaround(
                 target,
                 f"Delete the {name.kind} without its pods before you apply",
-                (adoption,),
+                tuple(adoption),
                 (delete_without_pods,),
                 drawbacks=scale_down,
             )
@@ -265,7 +277,7 @@ def _recreations(
                 target,
                 f"Delete the {name.kind} without its pods and give them the new labels "
                 "before you apply",
-                (adoption,),
+                tuple(adoption),
                 (delete_without_pods, relabel),
                 drawbacks=scale_down,
             )

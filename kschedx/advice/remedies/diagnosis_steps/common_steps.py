@@ -12,10 +12,12 @@ from typing import Final
 from kschedx.advice.edits.edit import NODE_OWNER, Edit, Wording
 from kschedx.advice.edits.manual import ManualStep, no_fix_step, reading_step
 from kschedx.advice.kubectl import checks
+from kschedx.advice.kubectl.admission import pod_refusal
 from kschedx.advice.kubectl.checks import Check
 from kschedx.advice.kubectl.diffs import diff_of
 from kschedx.advice.kubectl.recreation import recreate_command
 from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.advice.trials.recreation import is_new_object_refused
 from kschedx.base.record import replace
 from kschedx.base.words import capitalized, inflect
 from kschedx.diagnosis.explain.evidence import Evidence
@@ -96,6 +98,9 @@ def recreate_step(
     if owner is None:
         # Nothing recreates this pod, so the command has to do it, or else the user.
         command = recreate_command(pod, (), evidence.snapshot) if evidence.pod_exists else ""
+        if command and (refusal := pod_refusal(pod, evidence.snapshot)):
+            notes += (Row(Label.HARM, f"the API server would refuse the same pod: {refusal}"),)
+            command = ""
         if not command:
             check = checks.manifest(
                 "pod", pod.key, "its manifest. Save it, as it has no controller"
@@ -249,6 +254,9 @@ def with_command_of_edit(manual: ManualStep, edit: Edit, evidence: Evidence) -> 
     wording = Wording(evidence.cluster, evidence.pod.namespace, evidence.pod)
     lasting = make_lasting(edit.linked_step(evidence.pod, evidence.cluster), wording)
     notes = *manual.notes, *step_consequence_rows([lasting], wording), *lasting.owner_rows
+    if is_new_object_refused((edit,), evidence.pod, evidence.cluster):
+        refusal = Row(Label.HARM, "a quota or another rule of the namespace refuses the new object")
+        return replace(manual, notes=(*manual.notes, refusal))
     return replace(manual, command=lasting.step.command, notes=notes)
 
 

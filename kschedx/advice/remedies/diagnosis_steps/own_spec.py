@@ -5,22 +5,25 @@ that says where they belong, such as "Deployment web, spec.template.spec". Words
 as HIGHER_LIMIT, are placeholders for the user to fill in. The diagnosed pod is `evidence.pod`.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from kschedx.advice.edits.edit import PodEdit, apply_all
 from kschedx.advice.edits.manual import ManualStep
-from kschedx.advice.edits.resources import kind_of_cut
+from kschedx.advice.edits.resources import is_pod_request_summed, kind_of_cut
 from kschedx.advice.kubectl import checks
+from kschedx.advice.kubectl.admission import pod_refusal
 from kschedx.advice.kubectl.as_written import ObjectChange
 from kschedx.advice.kubectl.checks import Check
 from kschedx.advice.kubectl.diffs import Diff, diff_of, field_diff, object_diff
 from kschedx.base.record import replace
 from kschedx.base.words import capitalized
 from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.json_patch import as_document
-from kschedx.model.api.pod import Pod
+from kschedx.model.api.pod import Pod, ResourceRequirements
 from kschedx.model.api.quantity import MEMORY, format_exact, scheduler_amount
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.operators import find_object, operator_of_pod
 from kschedx.model.cluster.references import ObjectIdentity, ObjectName
 from kschedx.model.snapshot.kinds import POD_SPEC_PATHS
@@ -97,8 +100,9 @@ def with_lower_requests(
     """
     spec = evidence.pod.spec
     main_resource = next(iter(max_amounts))
+    is_summed = is_pod_request_summed(evidence.pod, main_resource, evidence.snapshot)
     # Each section is the path of a `resources` field in the pod's spec, and that field's value.
-    if spec.resources and main_resource in spec.resources.requests:
+    if spec.resources and main_resource in spec.resources.requests and not is_summed:
         sections = [("", spec.resources)]  # a pod-level request overrides those of the containers
     else:
         sections = [(f"containers[{c.name}].", c.resources) for c in spec.containers]
@@ -131,7 +135,28 @@ def with_lower_requests(
     for name, amount in max_amounts.items():
         share_removed = 1 - (amount or 0) / (pod_requests.get(name) or 1)
         cut_kinds.append(kind_of_cut(name, share_removed))
-    return replace(step, diff=diff, remedy=max(cut_kinds))
+    notes = [*step.notes, *_partition_rows(evidence)]
+    if path_prefix and not is_shared and None not in max_amounts.values():
+        notes += _refusal_rows(replace(resources, **after), evidence)
+    return replace(step, diff=diff, remedy=max(cut_kinds), notes=tuple(notes))
+
+
+def _partition_rows(evidence: Evidence) -> Iterator[Row]:
+    """Yield a note if the workload's partition keeps a changed template from the pod."""
+    workload = evidence.template_owner
+    if not (isinstance(workload, Rollable) and workload.numbers_pods_in_sequence):
+        return
+    ordinal = evidence.pod.name.rpartition("-")[2]
+    if ordinal.isdecimal() and int(ordinal) - workload.first_ordinal < workload.partition:
+        partition = f"the partition, which is {workload.partition}"
+        yield Row(Label.NOTE, f"the pod keeps its old template unless you also lower {partition}")
+
+
+def _refusal_rows(resources: ResourceRequirements, evidence: Evidence) -> Iterator[Row]:
+    """Yield a note if the API server refuses the pod, once its only container has `resources`."""
+    pod = evidence.pod.with_containers(lambda container: replace(container, resources=resources))
+    if refusal := pod_refusal(pod, evidence.snapshot, evidence.template_owner):
+        yield Row(Label.NOTE, f"that alone is not enough, as the new pod is refused: {refusal}")
 
 
 def higher_memory_limit_diff(pod: Pod, container_name: str) -> Diff:

@@ -128,6 +128,17 @@ class StatefulSet(Scalable, Rollable, frozen=True, kw_only=True):
         rolling = self.spec.update_strategy.rolling_update
         return (rolling.partition or 0) if rolling is not None else 0
 
+    @property
+    def service_name(self) -> str:
+        return self.spec.service_name
+
+    @property
+    def may_recreate_old_revision(self) -> bool:
+        # Without `rollingUpdate`, an ordinal below status.currentReplicas gets the old revision,
+        # and that status may still count the deleted pod. Upstream: newVersionedStatefulSetPod.
+        strategy = self.spec.update_strategy
+        return strategy.type == ROLLING_UPDATE and strategy.rolling_update is None
+
     def max_unavailable_of(self, pods: int) -> int:
         """Return how many pods may be unavailable in a rolling update, out of `pods` in total.
 

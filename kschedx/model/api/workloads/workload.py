@@ -200,6 +200,16 @@ class Workload(PodOwner, frozen=True, kw_only=True):
         """OpenKruise's setting for updates in place, such as InPlaceOnly; empty for other kinds."""
         return ""
 
+    @property
+    def service_name(self) -> str:
+        """The Service under which the pods have DNS names of their own; empty if there is none."""
+        return ""
+
+    @property
+    def may_recreate_old_revision(self) -> bool:
+        """Whether chance decides if a deleted pod comes back with the old or the new template."""
+        return False
+
     def allowing_recreation(self) -> Self:
         """Return a copy without the policy InPlaceOnly, which forbids most template changes."""
         return self

@@ -34,7 +34,7 @@ from kschedx.model.snapshot.files import tables
 from kschedx.model.snapshot.files.convert import WrongTypeError, convert, keep_string_spellings
 from kschedx.model.snapshot.files.limits import ByteBudget
 from kschedx.model.snapshot.files.old_versions import to_current_version
-from kschedx.model.snapshot.kinds import Kind
+from kschedx.model.snapshot.kinds import Kind, is_waiting_bare_pod
 from kschedx.model.snapshot.managed_fields import MANAGED_FIELDS_SUMMARIZERS
 from kschedx.model.snapshot.other_objects import (
     is_custom,
@@ -235,7 +235,7 @@ class SnapshotBuilder:
             )
         objects[key] = item
         self._sources[type_and_key] = source
-        if self._keeps_whole(kind):
+        if self._keeps_whole(kind) or (original and is_waiting_bare_pod(item)):
             # An earlier original would belong to the object that was just replaced.
             self._originals.pop(type_and_key, None)
             if not self._in_saved_list:

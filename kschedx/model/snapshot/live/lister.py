@@ -49,7 +49,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.snapshot.files.old_versions import may_need_conversion
 from kschedx.model.snapshot.files.parts import PART_BYTES, ListParts, NotStreamableError
 from kschedx.model.snapshot.files.sources import Document
-from kschedx.model.snapshot.kinds import Kind
+from kschedx.model.snapshot.kinds import Kind, is_waiting_bare_pod
 from kschedx.model.snapshot.live import discovery
 from kschedx.model.snapshot.live.client import (
     CONNECTIONS,
@@ -470,9 +470,10 @@ class Lister:
             items = tuple(
                 map(MANAGED_FIELDS_SUMMARIZERS[kind.type], items, _decode_raw_page(body).items)
             )
-        if kind.is_kept_whole:
-            for key, raw in zip(keys, _decode_raw_page(body).items, strict=True):
-                self.originals[kind.type, key] = bytes(raw)
+        if kind.is_kept_whole or any(map(is_waiting_bare_pod, items)):
+            for key, item, raw in zip(keys, items, _decode_raw_page(body).items, strict=True):
+                if kind.is_kept_whole or is_waiting_bare_pod(item):
+                    self.originals[kind.type, key] = bytes(raw)
         return page.metadata, dict(zip(keys, items, strict=True))
 
     def _get(

@@ -119,9 +119,16 @@ def send_dry_run(
     return _send_request(lambda: cluster.dry_run(method, path, content, query))
 
 
+class ConfigKeys(Record):
+    """What --read-keys keeps of a Secret or a ConfigMap."""
+
+    names: frozenset[str]
+    is_immutable: bool
+
+
 def read_keys(
     cluster: ClusterConnection, kind: str, namespace: str, name: str
-) -> frozenset[str] | bool:
+) -> ConfigKeys | bool:
     """Return the keys of a Secret or a ConfigMap.
 
     If the keys cannot be read, return whether the object may exist: False only if the server says
@@ -130,7 +137,8 @@ def read_keys(
     path = core_kind(kind).path(namespace, name)
     reply = get(cluster, path) if path else Reply(_NO_RESPONSE)
     if reply.succeeds:
-        return frozenset(data_keys_in(reply.value))
+        is_immutable = value_at(reply.value, "immutable") is True
+        return ConfigKeys(frozenset(data_keys_in(reply.value)), is_immutable)
     return reply.status != HTTPStatus.NOT_FOUND
 
 

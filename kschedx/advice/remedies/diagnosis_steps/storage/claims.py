@@ -10,12 +10,14 @@ from typing import ClassVar, Final
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.claims import ProvideClaim
 from kschedx.advice.edits.edit import Edit
+from kschedx.advice.edits.ephemeral_volumes import where_claim_is_defined
 from kschedx.advice.edits.manual import ManualStep, reading_step
 from kschedx.advice.kubectl import checks
 from kschedx.advice.remedies.diagnosis_steps.common_steps import with_command_of_edit
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.base.words import format_count, inflect
+from kschedx.base.record import replace
+from kschedx.base.words import capitalized, format_count, inflect
 from kschedx.diagnosis.explain.diagnoses.storage.claims import (
     CLAIM_GETS_VOLUME,
     ClaimDiagnosis,
@@ -64,7 +66,10 @@ def change_class_step(
     notes = (NO_DATA_YET,) if edit.former_class else ()
     step = ManualStep(action, notes, result=CLAIM_GETS_VOLUME, remedy=RemedyKind.CREATE_MISSING)
     if evidence.pod_exists:
-        return with_command_of_edit(step, edit, evidence)
+        at_source = where_claim_is_defined(edit, evidence.pod)
+        if at_source is not edit:  # `action` speaks of the claim, which cannot be changed
+            step = replace(step, action=capitalized(at_source.message), notes=())
+        return with_command_of_edit(step, at_source, evidence)
     # The pod is not in the cluster yet, so there is nothing for a command to change.
     return step.with_check(checks.manifest("storageclass", storage_class, "its parameters"))
 

@@ -12,6 +12,7 @@ from typing import Final
 from kschedx.advice.edits.claims import CorrectSelector, LabelVolume, ProvideClaim
 from kschedx.advice.edits.corrections import CorrectStorageClass
 from kschedx.advice.edits.edit import Edits, Wording
+from kschedx.advice.edits.ephemeral_volumes import where_claim_is_defined
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.kubectl import checks
 from kschedx.advice.kubectl.diffs import diff_of, field_diff
@@ -61,6 +62,7 @@ from kschedx.model.api.storage import (
     StorageClass,
 )
 from kschedx.model.cluster.claims import (
+    ephemeral_volume_for,
     satisfies_volume_affinity,
     storage_class_name,
     volume_class,
@@ -183,7 +185,8 @@ class ClassMissingProposer(ClassProposer):
         if not can_be_provisioned(self.diagnosis.claim_object(evidence)):
             return
         if substitute := class_in_place_of(self.diagnosis.storage_class, evidence.snapshot):
-            yield (ProvideClaim.of(self.diagnosis.claim, substitute, evidence.cluster),)
+            edit = ProvideClaim.of(self.diagnosis.claim, substitute, evidence.cluster)
+            yield (where_claim_is_defined(edit, evidence.pod),)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         claim = self.diagnosis.claim_object(evidence)
@@ -379,7 +382,8 @@ def volume_label_edits(claim: PersistentVolumeClaim, evidence: Evidence) -> Iter
     if typo and not further_unmet and selector and unmet.key in selector.match_labels:
         value = typo.value or unmet.values[0]  # the typo has no value if only the key is wrong
         with_label = [other for other in volumes if other.labels.get(typo.key) == value]
-        if volume in with_label and len(with_label) > 1:
+        can_be_replaced = not ephemeral_volume_for(edit.claim, evidence.pod)
+        if volume in with_label and len(with_label) > 1 and can_be_replaced:
             edit = CorrectSelector(edit.claim, volume.name, (f"{typo.key}={value}",), unmet.key)
     yield (edit,)
 
@@ -393,8 +397,12 @@ def steps_for_existing_volume(
         yield reuse_released_volume_step(volume)
     elif volume is not None and (name := volume_class(volume)) != storage_class_name(claim):
         value = name or '""'
-        action = f"Recreate the claim with storageClassName {value}, to use volume {volume.name}"
-        edit = replace(ProvideClaim.of(key_of(claim), name, evidence.cluster), volume=volume.name)
+        change = f"Recreate the claim with storageClassName {value}"
+        if ephemeral := ephemeral_volume_for(key_of(claim), evidence.pod):
+            change = f"Set storageClassName {value} on ephemeral volume {ephemeral}"
+        action = f"{change}, to use volume {volume.name}"
+        of_claim = ProvideClaim.of(key_of(claim), name, evidence.cluster)
+        edit = where_claim_is_defined(replace(of_claim, volume=volume.name), evidence.pod)
         step = ManualStep(
             action, result=CLAIM_GETS_VOLUME, remedy=RemedyKind.CORRECT_VALUE, edits=(edit,)
         )

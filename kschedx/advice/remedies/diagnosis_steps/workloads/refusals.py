@@ -68,7 +68,7 @@ from kschedx.model.cluster.pod_creation import (
     ResourceRefusal,
     SecurityRefusal,
 )
-from kschedx.model.cluster.printed_commands import join_commands, kubectl
+from kschedx.model.cluster.printed_commands import join_commands, kubectl, replace_command
 from kschedx.model.cluster.quotas import REPLICA_SETS, QuotaRefusal, counted_resource
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.retries import names_to_retry, retry_command
@@ -77,9 +77,6 @@ from kschedx.model.ecosystem.injectors import INJECTOR_OF, REQUESTS, amount_anno
 from kschedx.model.ecosystem.quota_figures import ExceededLimit, exceeded_limits
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.admission.pod_security import ENFORCE_LABEL
-
-_SAVED_QUOTA_FILE: Final = "saved-quota.yaml"
-
 
 unblocking_step: Final = partial(ManualStep, result="the controller can create the pods")
 """Makes a `ManualStep` whose result is that the pods are no longer refused."""
@@ -340,12 +337,10 @@ def _limit_from_message(limit: ExceededLimit, evidence: Evidence) -> str:
 
 def _recount_quota_step(quota: str, namespace: str) -> ManualStep:
     """Return the advice for a quota whose status overstates what the namespace uses."""
-    show = kubectl("get", "resourcequota", quota, "-n", namespace, "-o", "yaml")
-    recreate = kubectl("replace", "--force", "-f", _SAVED_QUOTA_FILE)
     return ManualStep(
         f"Save and recreate ResourceQuota {quota}, if the count stays wrong",
         (Row(Label.HARM, "the quota limits nothing meanwhile"),),
-        f"{show} > {_SAVED_QUOTA_FILE} && {recreate}" if show else "",  # empty for an unsafe name
+        replace_command(("resourcequota", quota, "-n", namespace)),
         result="its usage is counted anew",
     )
 
