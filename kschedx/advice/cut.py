@@ -11,8 +11,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import islice
 
 from kschedx.advice.candidate import Candidate
-from kschedx.advice.edits.edit import Step
-from kschedx.advice.order import corrects_mistake, sort_candidates
+from kschedx.advice.order import sort_candidates
 from kschedx.advice.remedy_kinds import Side
 from kschedx.advice.trials.culprit import changes_taken_back
 from kschedx.advice.trials.facts import ProblemFacts
@@ -137,30 +136,10 @@ def _eligible_for_card(ordered: Sequence[Candidate]) -> list[Candidate]:
 
 
 def _are_equivalent(first: Candidate, second: Candidate) -> bool:
-    """Return whether the fix `first` adds nothing to `second`.
-
-    That is so if they have the same steps, or one edit each with the same command, or if `first`
-    only repeats patches of a correction of the user's change.
-    """
+    """Return whether two fixes have the same steps, or one edit each with the same command."""
     if first.helm_arguments != second.helm_arguments:
         return False
     if (first.edits, first.steps, first.notes) == (second.edits, second.steps, second.notes):
         return True
-    if corrects_mistake(second) and _repeats_patches(first, second):
-        return True
     are_single_edits = all(fix.replayed and len(fix.edits) == 1 for fix in (first, second))
     return are_single_edits and bool(first.commands) and first.commands == second.commands
-
-
-def _repeats_patches(first: Candidate, second: Candidate) -> bool:
-    """Return whether each step of `first` is a patch that `second` makes too."""
-    steps = [step for fix in (first, *first.parts) for step in fix.steps]
-    made = [_written_fields(step) for step in second.steps]
-    return bool(steps) and all(step.patch and _written_fields(step) in made for step in steps)
-
-
-def _written_fields(step: Step) -> tuple[object, ...]:
-    """Return the object that a step patches, and the new value at each path."""
-    target = step.target and (step.target.kind, step.target.namespace, step.target.name)
-    writes = (operation for operation in step.patch if operation["op"] != "test")
-    return target, {operation["path"]: operation.get("value") for operation in writes}

@@ -18,7 +18,7 @@ from kschedx.advice import called_for
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.drains import AddReplicaForDrain
-from kschedx.advice.edits.edit import Edit
+from kschedx.advice.edits.edit import Edit, Step
 from kschedx.advice.edits.nodes import LabelNode, LabelNodes
 from kschedx.advice.edits.placement import AddToleration
 from kschedx.advice.edits.priority import RaisePriority
@@ -118,12 +118,29 @@ def _runs_exclusive_app_twice(candidate: Candidate, problem: ProblemFacts) -> bo
 
 def _repeats_correction(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether the candidate is a correction, and another corrects the change itself."""
-    if corrects_mistake(candidate) or candidate.keeps_purpose:
+    if corrects_mistake(candidate):
         return False
+    corrections = [other for other in problem.others if corrects_mistake(other)]
+    if any(_repeats_patches(candidate, correction) for correction in corrections):
+        return True
     corrects = any(edit.corrects_misspelling for edit in candidate.edits)
     if not candidate.replayed:
         corrects = candidate.remedy_kind in (RemedyKind.CORRECT_VALUE, RemedyKind.ROLLBACK)
-    return corrects and any(map(corrects_mistake, problem.others))
+    return corrects and bool(corrections) and not candidate.keeps_purpose
+
+
+def _repeats_patches(first: Candidate, second: Candidate) -> bool:
+    """Return whether each step of `first` is a patch that `second` makes too."""
+    steps = [step for fix in (first, *first.parts) for step in fix.steps]
+    made = [_written_fields(step) for step in second.steps]
+    return bool(steps) and all(step.patch and _written_fields(step) in made for step in steps)
+
+
+def _written_fields(step: Step) -> tuple[object, ...]:
+    """Return the object that a step patches, and the new value at each path."""
+    target = step.target and (step.target.kind, step.target.namespace, step.target.name)
+    writes = (operation for operation in step.patch if operation["op"] != "test")
+    return target, {operation["path"]: operation.get("value") for operation in writes}
 
 
 def _works_around_mistake(candidate: Candidate, problem: ProblemFacts) -> bool:
