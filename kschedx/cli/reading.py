@@ -27,8 +27,8 @@ from kschedx.cli.options import AutoscalerOptions, Display, Sources
 from kschedx.cli.progress import progress_bar
 
 if TYPE_CHECKING:
-    from kschedx.answers.assumed_nodes import NodeRequest
     from kschedx.answers.setup import Setup
+    from kschedx.answers.what_if_nodes import NodeRequest
     from kschedx.model.api.meta import Object
     from kschedx.model.api.pod import Pod
     from kschedx.model.api.release import Release
@@ -176,8 +176,8 @@ def read_cluster_and_setup(
         snapshot, setup = _apply_defaults_and_set_up(
             what_if, filter(None, removed_pods), scheduler_choice
         )
-        snapshot = _with_assumed_nodes(snapshot, setup, node_requests)
-        source = "" if assumed is not None else _source_name(sources, live, setup.server)
+        snapshot = _with_what_if_nodes(snapshot, setup, node_requests)
+        source = "" if assumed is not None else _source_name(sources, live, snapshot, setup.server)
         setup = replace(setup, known_cluster=head_start.view_of(snapshot), source=source)
     setup = replace(setup, read_metrics=live.metrics_reader(base))
     if autoscaler is not None:
@@ -228,7 +228,7 @@ def apply_what_if_changes(
     )
     # `raw` lacks the nodes of `sources`, because nodes are added after the defaults.
     node_requests = _parse_node_requests((*(sources.add_nodes or ()), *add_nodes))
-    snapshot = _with_assumed_nodes(snapshot, setup, node_requests)
+    snapshot = _with_what_if_nodes(snapshot, setup, node_requests)
     return _simulate_reactions(raw, what_if, snapshot, setup)
 
 
@@ -236,22 +236,22 @@ def _parse_node_requests(texts: Sequence[str]) -> "list[NodeRequest]":
     """Parse the values of --add-nodes. Raises UsageError for one that has the wrong form."""
     if not texts:
         return []
-    from kschedx.answers.assumed_nodes import NodeRequest
+    from kschedx.answers.what_if_nodes import NodeRequest
 
     return [NodeRequest.parse(text) for text in texts]
 
 
-def _with_assumed_nodes(
+def _with_what_if_nodes(
     snapshot: "Snapshot", setup: "Setup", requests: "Sequence[NodeRequest]"
 ) -> "Snapshot":
     """Return the snapshot with the nodes of --add-nodes. It must already have its defaults."""
     if not requests:
         return snapshot
-    from kschedx.answers.assumed_nodes import with_assumed_nodes
+    from kschedx.answers.what_if_nodes import with_what_if_nodes
 
     # The size and the taints of a node cannot be copied from pasted text that lacks them.
     _require_whole_objects(snapshot)
-    return with_assumed_nodes(setup.view_of(snapshot, setup.scheduler), requests).snapshot
+    return with_what_if_nodes(setup.view_of(snapshot, setup.scheduler), requests).snapshot
 
 
 def _simulate_reactions(
@@ -268,17 +268,21 @@ def _simulate_reactions(
     return simulate_controller_reactions(prepared, changes, setup) if changes else (prepared, setup)
 
 
-def _source_name(sources: Sources, live: LiveCluster, server: "Release") -> str:
+def _source_name(
+    sources: Sources, live: LiveCluster, snapshot: "Snapshot", server: "Release"
+) -> str:
     """Return the context or the files that were read, for the footer of an answer."""
-    from kschedx.base.words import join_names, printable
+    from kschedx.base.words import format_count, join_names, printable
 
     paths = sources.filenames or ()
     files = ["standard input" if path == "-" else Path(path).name or path for path in paths]
     name = printable(join_names(files) or live.access.target.shown)
     if server.unsupported_version:
         name += f" (untested Kubernetes {server.unsupported_version}, replayed as {server.version})"
-    has_changes = sources.with_files or sources.without or sources.add_nodes
-    return f"{name}, with your changes" if has_changes else name
+    additions = ["your changes"] if sources.with_files or sources.without else []
+    if snapshot.what_if_nodes:
+        additions.append(format_count(len(snapshot.what_if_nodes), "assumed node"))
+    return f"{name}, with {' and '.join(additions)}" if additions else name
 
 
 def _apply_defaults_and_set_up(

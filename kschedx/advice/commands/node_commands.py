@@ -24,7 +24,7 @@ from kschedx.advice.edits.nodes import LabelNode
 from kschedx.advice.kubectl.pool_growth import PoolResize
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.base.words import inflect, join_all
+from kschedx.base.words import format_count, inflect, join_all
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.placement import ZONE
 from kschedx.model.cluster.printed_commands import join_commands, kubectl
@@ -65,10 +65,18 @@ def with_node_commands(
                 wait = f"until the new {inflect(edit.count, 'node is', 'nodes are')} Ready"
                 completed = replace(completed, wait=wait)
             steps += [completed, *label_steps]
-            rows += new_rows
+            rows += [*new_rows, *_what_if_rows(edit, wording)]
         else:
             steps.append(step)
     return steps, list(dict.fromkeys(rows))
+
+
+def _what_if_rows(edit: AddNode, wording: Wording) -> Iterator[Row]:
+    """Yield a note if the edit's pool has nodes of --add-nodes, which the real pool lacks."""
+    pool = wording.target_pools.all_pools.by_node[edit.copied_node]
+    if assumed := wording.cluster.snapshot.what_if_nodes.intersection(pool.nodes):
+        nodes = format_count(len(assumed), "assumed node")
+        yield Row(Label.NOTE, f"that is besides the {nodes}, which the pool's size must include")
 
 
 def _with_add_command(

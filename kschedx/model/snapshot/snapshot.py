@@ -265,6 +265,8 @@ class Snapshot(Record):
 
     If so, the scheduler messages recorded in the snapshot may no longer apply.
     """
+    what_if_nodes: frozenset[str] = frozenset()
+    """The names of the nodes that `--add-nodes` added."""
     as_stored: bool = False
     """Whether all objects come straight from an API server, which defaulted and admitted them."""
     notes: tuple[str, ...] = ()

@@ -22,6 +22,7 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod, PodStatus
 from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.cluster.dead_nodes import dead_zones
+from kschedx.model.cluster.new_nodes import permanent_taints
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.placement import ZONE
 from kschedx.model.cluster.pools import machine_type, pools_of
@@ -55,20 +56,26 @@ class NodeRequest(Record):
         return cls(place, int(number))
 
 
-def with_assumed_nodes(cluster: ClusterView, requests: Sequence[NodeRequest]) -> ClusterView:
+def with_what_if_nodes(cluster: ClusterView, requests: Sequence[NodeRequest]) -> ClusterView:
     """Return the cluster with the requested nodes, and with a note on each request.
 
     Raises KschedxError if a pool, a node or a zone is not known, or if it can get no such node.
     """
     if sum(request.count for request in requests) > MAX_ASSUMED_NODES:
         raise UsageError("bad-node-request", f"at most {MAX_ASSUMED_NODES} nodes can be added")
+    real_nodes = cluster.nodes
     notes = []
     for request in requests:
         cluster, note = _with_nodes(cluster, request)
         notes.append(note)
     snapshot = cluster.snapshot
     return cluster.with_snapshot(
-        replace(snapshot, notes=(*snapshot.notes, *notes), has_what_if_changes=True)
+        replace(
+            snapshot,
+            notes=(*snapshot.notes, *notes),
+            has_what_if_changes=True,
+            what_if_nodes=frozenset(cluster.nodes.keys() - real_nodes.keys()),
+        )
     )
 
 
@@ -151,9 +158,13 @@ def _members(name: str, cluster: ClusterView) -> list[NodeView]:
 
 
 def _edits_by_zone(name: str, members: Sequence[NodeView]) -> dict[str, AddNode]:
-    """Return for each zone of the `members` the edit that copies the first suitable one there."""
+    """Return for each zone of the `members` the edit that adds a node like them there."""
+    # A taint that only some nodes have was set by hand, and a new node does not get it.
+    taints = [{(t.key, t.effect) for t in permanent_taints(node.node)} for node in members]
+    shared = set.intersection(*taints)
+    typical = [node for node, own in zip(members, taints, strict=True) if own == shared] or members
     edits: dict[str, AddNode] = {}
-    for node in members:
+    for node in typical:
         zone = node.labels.get(ZONE, "")
         if zone not in edits and (edit := node_like(node)):
             edits[zone] = edit
@@ -163,7 +174,8 @@ def _edits_by_zone(name: str, members: Sequence[NodeView]) -> dict[str, AddNode]
             f"cannot add nodes like {name}: only the provider adds such nodes, or they have not "
             "finished starting",
         )
-    return edits
+    other_zones = {node.labels.get(ZONE, "") for node in members} - {"", *edits}
+    return edits | {zone: edits[min(edits)].for_zone(zone) for zone in other_zones}
 
 
 def _require_working_zone(zone: str, cluster: ClusterView) -> None:

@@ -49,7 +49,7 @@ def test_answer_says_which_nodes_it_assumes(tmp_path):
     answer = ask_about(tmp_path, objects, "why", "app/web-0", "--add-nodes", "web=2")
 
     assert "it fits 2 of 5 nodes" in answer.out
-    assert "Read from cluster.json, with your changes" in answer.out
+    assert "Read from cluster.json, with 2 assumed nodes" in answer.out
     assert (
         "note: assuming 2 new nodes in pool web (4 cpu, 16Gi): 1 in zone us-east1-b, "
         "1 in zone us-east1-c\n"
@@ -139,3 +139,25 @@ def test_check_without_a_cluster_has_no_pool_to_grow(tmp_path):
 
     assert answer.code == 2
     assert "--add-nodes cannot be used with --no-cluster" in answer.err
+
+
+def test_taint_of_one_node_is_not_copied(tmp_path):
+    objects = full_pool()
+    objects[0]["spec"] = {"taints": [{"key": "repair", "effect": "NoSchedule"}]}
+
+    nodes = read_files([str(saved_with(tmp_path, objects, "web=3"))]).all(Node)
+
+    added = [item for name, item in nodes.items() if name.startswith("added-web-")]
+    assert sorted(item.labels[ZONE][-1] for item in added) == list("bcd")
+    assert not any(item.spec.taints for item in added)
+
+
+def test_fix_says_that_its_nodes_come_on_top_of_the_assumed_ones(tmp_path):
+    objects = [*full_pool(), pod("web-0")]
+    objects.append(pod("busy-too", nodeName="added-web-1"))
+
+    answer = ask_about(tmp_path, objects, "why", "app/web-0", "--add-nodes=web=1", "--details")
+
+    assert "that is besides the 1 assumed node, which the pool's size must include" in " ".join(
+        answer.out.split()
+    )
