@@ -122,3 +122,11 @@ def test_check_reuses_no_correction_that_leaves_a_refusal(tmp_path, second, fixe
 
     messages = [fix["message"] for each in findings[:2] for fix in each["fixes"][:1]]
     assert [each.partition(" back to ")[2].split()[0] for each in messages] == fixes
+
+
+def test_a_misspelt_field_of_the_pod_spec_is_corrected_where_it_is(tried, tmp_path):
+    web = with_field(deployment(), (*POD, "hostnetwork"), False)
+
+    message = tried(applied(tmp_path, web))["fixes"][0]["message"]
+
+    assert "hostNetwork instead of hostnetwork in spec.template.spec of Deployment" in message

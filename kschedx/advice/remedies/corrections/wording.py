@@ -106,7 +106,8 @@ class ReplacedPart(Record):
         wrong_key = part.path[-1].strip("[]")
         if new_path[:-1] != part.path[:-1]:
             return f"move {wrong_key} to {format_path(new_path[:-1]) or 'the top'} in"
-        parent = replace(part, path=part.path[:-1]).field or "the top"
+        # The name of a field leaves out the path to a pod's spec, so that spec has no name.
+        parent = replace(part, path=part.path[:-1]).field or format_path(new_path[:-1]) or "the top"
         is_deliberate_rename = part.renamed and not likely_intended_name(wrong_key, [right_key])
         verb = "keep the earlier" if is_deliberate_rename else "write"
         return f"{verb} {right_key} instead of {wrong_key} in {parent} of"
