@@ -10,13 +10,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any, Final
 
-from kschedx.model.api.devices import ResourceClaim
 from kschedx.model.api.json_patch import Operation, apply_patch, json_patch
-from kschedx.model.api.kueue import KueueWorkload
 from kschedx.model.api.meta import Object
+from kschedx.model.api.optional import KUEUE_WORKLOAD, POD_GROUP, RESOURCE_CLAIM
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.api.volcano import PodGroup
 from kschedx.model.api.workloads.job import CronJob, Job
 from kschedx.model.api.workloads.workload import Workload, runs_on_schedule
 from kschedx.model.cluster.claims import BINDING_ANNOTATIONS, claim_name, ephemeral_claims
@@ -42,11 +40,11 @@ _COMPUTED_IN_POD: Final = {
 """A merge patch that removes what the cluster or `kubectl debug` has set in a pod."""
 _UID_LABELS: Final = ("controller-uid", "batch.kubernetes.io/controller-uid")
 _NAME_LABELS: Final = ("job-name", "batch.kubernetes.io/job-name")
-_MADE_FOR_POD: Final = {ResourceClaim: "resourceclaim", KueueWorkload: "workloads.kueue.x-k8s.io"}
+_MADE_FOR_POD: Final = {RESOURCE_CLAIM: "resourceclaim", KUEUE_WORKLOAD: "workloads.kueue.x-k8s.io"}
 """The kinds of which controllers create new objects for a new pod, with kubectl's name of each."""
 _MADE_FOR_JOB: Final = {
-    KueueWorkload: "workloads.kueue.x-k8s.io",
-    PodGroup: "podgroups.scheduling.volcano.sh",
+    KUEUE_WORKLOAD: "workloads.kueue.x-k8s.io",
+    POD_GROUP: "podgroups.scheduling.volcano.sh",
 }
 """The same for a new Job."""
 
@@ -143,7 +141,8 @@ def leftover_commands(item: Object, snapshot: Snapshot) -> Iterator[str]:
     """
     made_kinds: dict[Any, str] = dict(_MADE_FOR_POD if isinstance(item, Pod) else _MADE_FOR_JOB)
     names_by_kind = {
-        resource: _owned_names(item, kind, snapshot) for kind, resource in made_kinds.items()
+        resource: _owned_names(item, kind.if_loaded, snapshot)
+        for kind, resource in made_kinds.items()
     }
     if isinstance(item, Pod):
         ephemeral = {claim.name for claim in ephemeral_claims(item)}
