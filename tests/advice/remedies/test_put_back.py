@@ -29,18 +29,26 @@ def earlier_requests(card):
     return [fix for fix in card.fixes if "to 1Gi" in fix.action]
 
 
-@in_why_and_try
-def test_selector_is_put_back_and_the_new_image_stays(command):
+@pytest.mark.parametrize(
+    ("command", "code", "action"),
+    [
+        ("why", "put-fields-back", "Put back the earlier nodeSelector of Deployment web"),
+        (
+            "try",
+            "correct-value",
+            "Keep the earlier pool instead of accelerator in nodeSelector "
+            "of Deployment default/web",
+        ),
+    ],
+)
+def test_selector_is_put_back_once_and_the_new_image_stays(command, code, action):
     old = deployment("web", "1", "n1", **ON_APPS)
     new = with_new_image(deployment("web", "1", "", **ON_GPUS))
 
-    fix = of_release(command, NODES, old, new).fix("put-fields-back")
+    card = of_release(command, NODES, old, new)
 
-    assert (fix.action, fix.is_complete) == (
-        "Put back the earlier nodeSelector of Deployment web",
-        True,
-    )
-    assert "pool: apps" in fix.text
+    (fix,) = (each for each in card.shown if "pool: apps" in each.text)
+    assert (fix.codes, fix.action, fix.is_complete) == (code, action, True)
     assert "app:1" not in fix.text
 
 
