@@ -171,14 +171,16 @@ class ObjectStore:
             return sorted(self.replica_sets_of(owner))
         return [owner]
 
-    def pod_using_claim(self, claim: PersistentVolumeClaim) -> str | None:
+    def pod_using_claim(
+        self, claim: PersistentVolumeClaim, *, or_waiting: bool = False
+    ) -> str | None:
         """Return the key of a pod that still uses the PersistentVolumeClaim, if there is one.
 
-        Pods that have ended or have no node do not count. While a pod uses the claim, the
-        pvc-protection finalizer delays the claim's deletion.
+        While a pod uses the claim, the pvc-protection finalizer delays the claim's deletion. Pods
+        that have ended do not count, and those without a node only with `or_waiting`.
         """
         for live in self.pods.in_namespace(claim.namespace):
-            if live.pod.spec.node_name and not live.terminal:
+            if (or_waiting or live.pod.spec.node_name) and not live.terminal:
                 for volume in live.pod.spec.volumes:
                     if claim_name(live.pod, volume) == claim.name:
                         return live.key

@@ -237,3 +237,25 @@ def test_without_a_cluster_a_namespace_holds_only_the_claims_of_the_manifests():
     out = flat(ask("check", new, "--base", old, "--no-cluster", "--prune").out)
 
     assert "with 1 Deployment, 1 claim and all else" in out
+
+
+def test_a_restart_warns_of_the_data_of_a_claim_that_is_being_deleted():
+    volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]
+    node, _, pod = running(workload("StatefulSet", "db", 1, volumes=volumes))
+    deleted = {"deletionTimestamp": "2026-01-01T00:00:00Z"}
+    claim = named("PersistentVolumeClaim", "data", spec={"volumeName": "pv"}, namespace="app")
+    claim["metadata"] |= deleted | {"annotations": {"pv.kubernetes.io/bind-completed": "yes"}}
+    volume = named("PersistentVolume", "pv", spec={"persistentVolumeReclaimPolicy": "Delete"})
+    # A Deployment's new pod exists before its old one is gone.
+    item = workload("Deployment", "db", 1, volumes=volumes)
+    item["spec"]["strategy"] = {"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}}
+    replica_set = workload("ReplicaSet", "db-1", 1, volumes=volumes)
+    owner = {"apiVersion": "apps/v1", "controller": True}
+    replica_set["metadata"]["ownerReferences"] = [owner | {"kind": "Deployment", "name": "db"}]
+    pod["metadata"]["ownerReferences"] = [owner | {"kind": "ReplicaSet", "name": "db-1"}]
+
+    objects = [node, item, replica_set, pod, claim, volume]
+    _, out = tried(objects, "kubectl rollout restart deploy/db")
+
+    assert "the data is lost" in out
+    assert "Retain" in out

@@ -234,6 +234,8 @@ def without_claims_of_pod(pod: Pod, snapshot: Snapshot, store: ObjectStore) -> S
             continue
         ephemeral = volume.ephemeral is not None and is_claim_made_for(claim, pod)
         deleted = claim.metadata.deletion_timestamp is not None
-        if ephemeral or (deleted and store.pod_using_claim(claim) is None):
+        # A waiting pod is stuck with or without the claim. With it, the answer can name the volume
+        # whose data is about to be lost.
+        if ephemeral or (deleted and store.pod_using_claim(claim, or_waiting=True) is None):
             snapshot = snapshot.without_object(PersistentVolumeClaim, key)
     return snapshot
