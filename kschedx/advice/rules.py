@@ -188,12 +188,13 @@ def has_needless_edit(candidate: Candidate, problem: ProblemFacts) -> bool:
     return False
 
 
-def _is_only_tested_repair(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether the candidate is shown to repair the cause, and no milder one is.
+def _is_mildest_raised_limit(candidate: Candidate, problem: ProblemFacts) -> bool:
+    """Return whether the candidate raises the limit that is the cause, and no repair is milder.
 
-    Users make such a repair anyway, such as raising a full quota, so they need to see its harm.
+    Users raise a full quota anyway, so they need to see the harm of that.
     """
-    if not (candidate.complete and candidate.repairs_cause):
+    raises_limit = candidate.remedy_kind is RemedyKind.RAISE_LIMIT
+    if not (raises_limit and candidate.complete and candidate.repairs_cause):
         return False
     losses = losses_of(candidate, problem)
     return not any(
@@ -214,7 +215,7 @@ def _is_last_resort(candidate: Candidate, problem: ProblemFacts) -> bool:
         return False
     if corrects_mistake(candidate) or candidate.edits == (problem.asked_priority,):
         return False
-    if _is_only_tested_repair(candidate, problem):
+    if _is_mildest_raised_limit(candidate, problem):
         return False
     losses = losses_of(candidate, problem)
     kind = candidate.remedy_kind
