@@ -195,6 +195,11 @@ def shop(binaries, kubectl, tmp_path_factory):
                     break
                 time.sleep(0.5)
             assert made.settles(60)
+            # The first count of a quota can miss an object that is created at the same moment.
+            quotas = [item for item in made.objects if item["kind"] == "ResourceQuota"]
+            assert not made.run(apply(*quotas, verb="replace --force --save-config")).returncode
+            counted = "kubectl wait quota --all -n shop --for=jsonpath={.status.used}"
+            assert not made.run(counted).returncode
             time.sleep(2)  # the policies are loaded
             yield made
         finally:
