@@ -194,6 +194,10 @@ class AddNode(Edit):
             if (taint.key, taint.value) in self.labels and provider in ("", *like.labels)
         )
 
+    def zone_in(self, cluster: ClusterView) -> str:
+        """Return the zone of the new nodes; empty if the copied node has none."""
+        return dict(self.labels).get(ZONE) or cluster.nodes[self.copied_node].labels.get(ZONE, "")
+
     def for_zone(self, zone: str) -> Self:
         """Return this edit with the new nodes in another zone."""
         labels = {**dict(self.labels), ZONE: zone}

@@ -57,7 +57,7 @@ def _whole_resize(
     needed: Counter[str] = Counter()
     for edit in edits:
         is_tied = zone_matters or edit.in_zone or ZONE in dict(edit.labels)
-        needed[_zone_of(edit, cluster) if is_tied else ""] += edit.count
+        needed[edit.zone_in(cluster) if is_tied else ""] += edit.count
     # A resize cannot give the pool a further zone.
     if len(sizes) == 1 or "" in sizes or not needed.keys() <= {"", *sizes}:
         return None
@@ -74,10 +74,6 @@ def _whole_resize(
 
     # No node joins in a zone that is down.
     zones = sizes.keys() - dead_zones(cluster.snapshot.all(Node))
-    own_zone = _zone_of(first, cluster)
+    own_zone = first.zone_in(cluster)
     own_zone_first = sorted(zones, key=lambda zone: (zone != own_zone, zone))
     return first.in_zones({zone: size - sizes[zone] for zone in own_zone_first})
-
-
-def _zone_of(edit: AddNode, cluster: ClusterView) -> str:
-    return dict(edit.labels).get(ZONE) or cluster.nodes[edit.copied_node].labels.get(ZONE, "")

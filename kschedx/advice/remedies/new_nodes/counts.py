@@ -19,7 +19,6 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.quantity import PODS
 from kschedx.model.cluster.dead_nodes import dead_zones
 from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.placement import ZONE
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.pools import pools_of
 from kschedx.model.cluster.target_pools import TargetPools
@@ -200,10 +199,7 @@ class _Placer:
         self.models = [node]
         """The kinds of nodes to add: just `node`, or one for each zone if the pods need zones."""
         if any(needs_zone(pod.pod, cluster) for pod in distinct_pods):
-            own_zone = dict(node.labels).get(ZONE) or cluster.nodes[node.copied_node].labels.get(
-                ZONE
-            )
-            skipped_zones = {own_zone, *dead_zones(cluster.snapshot.all(Node))}
+            skipped_zones = {node.zone_in(cluster), *dead_zones(cluster.snapshot.all(Node))}
             pool = pools_of(cluster).by_node[node.copied_node]
             other_zones = (zone for zone in pool.zones if zone not in skipped_zones)
             self.models = [replace(node, in_zone=True), *map(node.for_zone, other_zones)]

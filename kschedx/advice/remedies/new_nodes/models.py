@@ -75,8 +75,7 @@ def is_in_dead_zone(edit: Edit, cluster: ClusterView) -> bool:
     """Return whether the edit adds nodes to a zone that is down, where none would join."""
     if not isinstance(edit, AddNode):
         return False
-    zone = dict(edit.labels).get(ZONE) or cluster.nodes[edit.copied_node].labels.get(ZONE)
-    return zone in dead_zones(cluster.snapshot.all(Node))
+    return edit.zone_in(cluster) in dead_zones(cluster.snapshot.all(Node))
 
 
 def _comes_with_machine(taint: Taint, node: Node) -> bool:
