@@ -87,6 +87,17 @@ def test_only_the_ephemeral_claim_of_a_recreated_pod_is_deleted():
     assert "other" not in script
 
 
+@pytest.mark.parametrize("counts", [{"failed": 1}, {"succeeded": 1}, {"active": 2}])
+def test_job_whose_status_counts_other_pods_is_not_said_to_have_started_none(counts):
+    workload, *pods = job("j", "2200m", "")
+    workload["status"] = workload.get("status", {}) | counts
+
+    card = output_of([NODE, workload, *pods], "why", "job/j", "--details")
+
+    assert "loses any work that it has done" in card
+    assert "kubectl replace" not in card
+
+
 def test_new_job_gets_a_generated_selector_and_the_old_pods_are_deleted():
     selector = {"matchLabels": {"app": "j"}}
     items = [NODE, *job("j", "2200m", "", manualSelector=True, selector=selector)]

@@ -68,8 +68,10 @@ def _loses_nothing(item: Object, snapshot: Snapshot) -> bool:
     pods = [item] if isinstance(item, Pod) else []
     if isinstance(item, Workload) and item.runs_to_completion:
         pods = list(pods_of(snapshot, item))
-        has_unseen_pods = item.run_counts.active and not pods
-        if item.has_ended or item.run_counts.succeeded or has_unseen_pods:
+        counts = item.run_counts
+        # The status also counts the pods that have run and were removed since.
+        has_unseen_pods = counts.active > len(pods)
+        if item.has_ended or counts.succeeded or counts.failed or has_unseen_pods:
             return False
     # A CronJob is only patched, so the claims that it owns stay.
     deleted_uids = {member.metadata.uid for member in (item, *pods) if not runs_on_schedule(member)}
