@@ -6,7 +6,6 @@ user's commands as a `Step`. `MovePod` evicts a running pod, so that a Pending p
 needs. A `Row` is one labelled line of the answer, such as "Harm: restarts web-0".
 """
 
-import shlex
 import zlib
 from collections.abc import Iterable, Iterator, Sequence
 from typing import ClassVar, Final, Self
@@ -43,7 +42,13 @@ from kschedx.model.cluster.ownership import (
     template_owner,
     workload_kind,
 )
-from kschedx.model.cluster.printed_commands import delete_command, join_commands, kubectl
+from kschedx.model.cluster.printed_commands import (
+    delete_command,
+    join_commands,
+    kubectl,
+    save_command,
+    saved_file,
+)
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.scalers import scaler_of
 from kschedx.model.cluster.views import ClusterView
@@ -460,25 +465,22 @@ class _Hold(Record):
     def _save_and_delete_pod(self) -> _Instructions:
         """Return the commands that save a pod without a controller to a file, and delete the pod.
 
-        They first check that the pod still waits, so that a second run does not empty the file.
+        They first check that the pod still waits, because the commands may be pasted much later.
         """
         pod = self.pod
         snapshot = self.cluster.snapshot
         source = managed_by(pod, snapshot)
-        file = f"saved-{pod.namespace}.{pod.name}.json"
         can_be_recreated = find_recreatable(ObjectIdentity.of(pod), pod, snapshot)
         if not can_be_recreated or pod_refusal(pod, snapshot) or (source and source.reverts):
             return _Instructions()  # something would be lost, or a tool would bring the pod back
-        if "/" in file:
-            return _Instructions()  # an invalid name would lead into another directory
-        save = kubectl("get", "pod", pod.name, "-n", pod.namespace, "-o", "json")
+        arguments = "pod", pod.name, "-n", pod.namespace
         steps = (
             still_waits_command(pod),
-            f"{save} > {shlex.quote(file)}",
+            save_command(arguments),
             delete_command([pod.key], "--cascade=orphan"),
             *leftover_commands(pod, snapshot),
         )
-        note = Row(Label.NOTE, f"afterwards, create it again from {file}")
+        note = Row(Label.NOTE, f"afterwards, create it again from {saved_file(arguments)}")
         return _Instructions(join_commands(steps), (note,))
 
 

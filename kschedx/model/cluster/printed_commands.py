@@ -172,13 +172,24 @@ def replace_command(item: Sequence[str], *patches: object) -> str:
     "default"). Each patch is a JSON patch, or a merge patch if it is a dict.
 
     kubectl deletes the object before it learns whether the new one is accepted, so the line first
-    saves a copy. It appends to the file, which a second run would otherwise empty once the object
-    is gone. The objects that the old one owns are kept.
+    saves a copy. The objects that the old one owns are kept.
     """
-    file = re.sub(r"[^a-z0-9.-]", "-", f"saved-{item[0]}-{item[1]}.json")
-    get = kubectl("get", *item, "-o", "json")
     recreate = _patched_copy_command(item, patches, ("replace", "--force", "--cascade=orphan"))
-    return join_commands([get and f"{get} >> {file}", recreate])
+    return join_commands([save_command(item), recreate])
+
+
+def saved_file(item: Sequence[str]) -> str:
+    """Return the name of the file in which `save_command` saves an object."""
+    return re.sub(r"[^a-z0-9.-]", "-", f"saved-{item[0]}-{item[1]}.json")
+
+
+def save_command(item: Sequence[str]) -> str:
+    """Return the command that saves a copy of the object that the kubectl arguments `item` name.
+
+    It appends to the file, which a second run would otherwise empty once the object is gone.
+    """
+    get = kubectl("get", *item, "-o", "json")
+    return get and f"{get} >> {saved_file(item)}"
 
 
 def copy_command(item: Sequence[str], patch: object) -> str:

@@ -42,7 +42,7 @@ def test_competing_pod_is_held_back_by_a_real_operation(owner, action: str) -> N
     suspend = """kubectl patch job/load -n default -p '{"spec":{"suspend":true}}'"""
     if owner is None:
         (command,) = fix.commands
-        assert command.index("-o json > saved-") < command.index("kubectl delete pod")
+        assert command.index("-o json >> saved-") < command.index("kubectl delete pod")
     else:  # the ReplicaSet was not read, so its number of replicas is unknown
         assert fix.commands == ((suspend,) if action.startswith("Suspend") else ())
 
