@@ -507,11 +507,13 @@ class WaitFor(Command, kw_only=True):
     """`kubectl wait`, `kubectl rollout status`, or a wait within a Helm command."""
 
     condition: str
-    """One of "rollout", "delete", "ready", "available", "started" and "mostly-rolled-out".
+    """One of "rollout", "delete", "scheduled", "ready", "ready-replicas" and "available".
 
-    "started" is for a hook of Helm, whose pods only have to start. "mostly-rolled-out" is what Helm
-    3 waits for: a Deployment may still lack `maxUnavailable` of its new pods.
+    Helm has two more. "started" is for a hook, whose pods only have to start. "mostly-rolled-out"
+    is what Helm 3 waits for: a Deployment may still lack `maxUnavailable` of its new pods.
     """
+    ready_replicas: int = 0
+    """The exact number of Ready pods that the condition "ready-replicas" waits for."""
     timeout: Seconds | None = None
     """With 0, the condition is tested only once. With None, the command waits forever."""
 

@@ -165,9 +165,7 @@ class RunScript(Step):
             case DeleteObjects():
                 return self._finish_deletion(end, command, writer)
             case WaitFor() if not end.refusal:
-                return self._wait(
-                    end, request.found_objects, command.condition, command.timeout, simulation
-                )
+                return self._wait(end, request.found_objects, command, simulation)
         return end
 
     def _write(
@@ -213,8 +211,10 @@ class RunScript(Step):
         # By default, kubectl does not wait for the pods of a deleted workload.
         if command.in_foreground or any(isinstance(item, Pod | Namespace) for item in deleted):
             awaited += (live.pod for live in writer.leaving_pods)
-        # For a deletion, a timeout of 0 means no limit, which `_wait` takes as None.
-        return self._wait(end, awaited, "delete", command.timeout or None, simulation)
+        # For a deletion, a timeout of 0 means no limit, which is None for a wait.
+        timeout = command.timeout or None
+        wait = WaitFor(line=command.line, verb=command.verb, condition="delete", timeout=timeout)
+        return self._wait(end, awaited, wait, simulation)
 
     def _drain(
         self, end: CommandEnd, names: Sequence[str], options: DrainOptions, simulation: Simulation
@@ -235,22 +235,15 @@ class RunScript(Step):
         return replace(end, drain=(plan, drain), gives_up=gives_up)
 
     def _wait(
-        self,
-        end: CommandEnd,
-        items: Sequence[Object],
-        condition: str,
-        timeout: Seconds | None,
-        simulation: Simulation,
+        self, end: CommandEnd, items: Sequence[Object], wait: WaitFor, simulation: Simulation
     ) -> CommandEnd:
-        """Let time pass until each item meets the condition, and return `end` with the result.
-
-        `condition` and `timeout` are as in `WaitFor`.
-        """
+        """Let time pass until each item meets the condition, and return `end` with the result."""
+        timeout = wait.timeout
         world = simulation.world
         start = world.now
         request = end.request
         for item in items:
-            is_met = make_wait_test(item, condition, simulation, self.plane)
+            is_met = make_wait_test(item, wait, simulation, self.plane)
             if is_met is None:
                 request.add_doubt(f"a wait for {ObjectName.of(item)} is not simulated")
                 continue
@@ -262,7 +255,7 @@ class RunScript(Step):
             Settle(is_met).perform(simulation)
             if not is_met(world):
                 # The wait is stuck. The next command, if any, starts when the time is up.
-                limit = timeout or _progress_deadline(item, condition)  # 0 means that it hangs
+                limit = timeout or _progress_deadline(item, wait.condition)  # with 0, it hangs
                 Wait(max(start + limit - world.now, 0)).perform(simulation)
                 return replace(end, awaited_in_vain=item, gives_up=bool(limit))
         # The times that pods take are only assumed, so a late success does not fail the command.

@@ -7,6 +7,7 @@ gives the reason for the answer. A `World` is the cluster within a running simul
 
 from collections.abc import Callable
 
+from kschedx.changes.deploy.commands import WaitFor
 from kschedx.changes.scenarios.missing_pods import why_pods_are_missing
 from kschedx.changes.scenarios.pods import why_not_removed
 from kschedx.changes.scenarios.summary import Summary
@@ -15,7 +16,7 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.api.workloads.workload import Scalable, Workload
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.snapshot import key_of
@@ -29,21 +30,21 @@ from kschedx.replay.simulate.world import World
 
 
 def make_wait_test(
-    item: Object, condition: str, simulation: Simulation, plane: ControlPlane
+    item: Object, wait: WaitFor, simulation: Simulation, plane: ControlPlane
 ) -> Callable[[World], bool] | None:
     """Return a function that tells whether `item` meets the condition that a command waits for.
 
-    `condition` is as in `commands.WaitFor`. Return None if such a wait is not simulated.
+    Return None if such a wait is not simulated.
     """
-    match item, condition:
-        case Pod(), "delete":
-            return lambda world: _find_same_pod(world, item) is None
+    if isinstance(item, Pod):
+        return _make_pod_test(item, wait.condition)
+    match item, wait.condition:
         case PersistentVolumeClaim() | PersistentVolume(), "delete":
             return lambda world: not _still_exists(world, item)
         case Workload(), "started":
             return lambda world: _count_ready(world, item) >= item.desired_pods
-        case Pod(), "ready" | "started":
-            return lambda world: _is_pod_ready(world, item)
+        case Scalable(), "ready-replicas":
+            return lambda world: _count_ready(world, item) == wait.ready_replicas
         case Node(), "ready":  # a node that reports no readiness counts as Ready
             return lambda _: item.readiness in ("", "True")
         case Rollable(), "mostly-rolled-out" if limits := item.replica_limits:
@@ -58,6 +59,17 @@ def make_wait_test(
             # A Deployment is Available while it lacks at most `maxUnavailable` pods, old or new.
             needed = item.replicas - limits.max_unavailable
             return lambda world: _count_ready(world, item) >= needed
+    return None
+
+
+def _make_pod_test(pod: Pod, condition: str) -> Callable[[World], bool] | None:
+    match condition:
+        case "delete":
+            return lambda world: _find_same_pod(world, pod) is None
+        case "scheduled":
+            return lambda world: _has_node(world, pod)
+        case "ready" | "started":
+            return lambda world: _is_pod_ready(world, pod)
     return None
 
 
@@ -103,6 +115,11 @@ def _find_same_pod(world: World, pod: Pod) -> LivePod | None:
     """Return the pod in the simulation; None if it is gone, even if a new pod has its name."""
     live = world.store.pods.get(pod.key)
     return live if live is not None and live.uid == pod.metadata.uid else None
+
+
+def _has_node(world: World, pod: Pod) -> bool:
+    live = _find_same_pod(world, pod)
+    return bool(live and live.node)
 
 
 def _is_pod_ready(world: World, pod: Pod) -> bool:

@@ -90,6 +90,19 @@ def test_damaged_scripts_are_read_or_refused():
         (f"k create deploy a --image=a {APPLY}", "apply Deployment prod/a: completes"),
         (f"k create secret generic a --from-file=b {APPLY}", "apply: completes"),
         (f"k create role a --verb=get {APPLY}", "apply: no-effect"),
+        ("k cordon worker-1; [ $? -eq 0 ] && k cordon worker-2", "cordon Node worker-2: completes"),
+        (
+            "k cordon worker-1; k cordon no; [ $? -eq 0 ] && k cordon worker-2",
+            "cordon: not reached",
+        ),
+        (
+            "k cordon no && true; r=$?; k cordon worker-1 && [ $r -eq 0 ] && k cordon worker-2",
+            "cordon: not reached",
+        ),
+        (
+            "k cordon no || true; [ $? -eq 0 ] && k cordon worker-2",
+            "cordon Node worker-2: completes",
+        ),
         ("k delete all --all; k get sts db", "get: refused"),
     ],
 )
@@ -142,6 +155,10 @@ def test_no_message_quotes_a_value(script):
         ("echo $(k get po -o name 2>&1)", "redirected"),
         ("echo $(k delete po db-0)", "only get"),
         ("k get po | grep a && k cordon worker-2", "what grep finds"),
+        ("k get po | grep a; [ $? -eq 0 ] && k cordon worker-2", "what grep finds"),
+        ("[ 1 -eq 0 ] && k cordon worker-2", "cannot read ["),
+        ("[ $? -eq 1 ] && k cordon worker-2", "cannot read ["),
+        ("N=$?; k scale deploy/web --replicas=$N", "an exit status"),
         ("k drain worker-2 | head", "changes nothing"),
         ("k cordon no && N=a; k cordon $N", "N is not set"),
         ("export KUBECONFIG=other", "KUBECONFIG"),

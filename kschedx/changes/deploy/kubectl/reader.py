@@ -13,6 +13,7 @@ from typing import Any, Final
 
 from kschedx.base.durations import parse_nanoseconds
 from kschedx.base.errors import KschedxError
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, replace
 from kschedx.changes.deploy.commands import (
     Command,
@@ -74,8 +75,13 @@ _CONDITIONS: Final = {
     "delete": "delete",
     "condition=ready": "ready",
     "condition=available": "available",
+    "condition=podscheduled": "scheduled",
 }
 """The supported values of `kubectl wait --for`, each with its value for `WaitFor.condition`."""
+_HAS_NODE: Final = "jsonpath={.spec.nodeName}"
+"""The value of `--for` that waits until a pod has any node."""
+_READY_REPLICAS: Final = lazy_compile(r"jsonpath=\{\.status\.readyReplicas\}=([1-9][0-9]{0,8})")
+"""The value of `--for` that waits for a number of Ready pods. The status omits the number 0."""
 ONLY_READS: Final = "it only reads"
 """The value of `Command.without_effect` for a command such as `kubectl get`."""
 _DEFAULT_WAIT: Final = "30s"
@@ -220,7 +226,9 @@ class _Reader(Record):
             )
             selection = self._selection(words)
             return EditObjects(**self._edit_fields, selection=selection, edit=edit, keys=keys)
-        if call.verb in ("wait", "rollout status"):
+        if call.verb == "rollout status":
+            return self._rollout_status()
+        if call.verb == "wait":
             return self._wait()
         if call.verb == "delete":
             return self._delete()
@@ -433,25 +441,38 @@ class _Reader(Record):
         selection = self._selection(edits.node_arguments(call))
         return DrainNodes(**self._common_fields, selection=selection, options=options)
 
+    def _rollout_status(self) -> Command:
+        # For `rollout status`, a timeout of 0 means none. For `wait`, it means to look once.
+        timeout = parse_seconds(self.call.text("timeout", "0"), "--timeout") or None
+        selection = self._selection(self.call.arguments)
+        return WaitFor(
+            **self._common_fields, selection=selection, condition="rollout", timeout=timeout
+        )
+
     def _wait(self) -> Command:
         call = self.call
-        if call.verb == "rollout status":
-            condition = "rollout"
-            # For `rollout status`, a timeout of 0 means none. For `wait`, it means to look once.
-            timeout = parse_seconds(call.text("timeout", "0"), "--timeout") or None
-        else:
-            stated = call.text("for").lower().removesuffix("=true")
-            if stated not in _CONDITIONS and call.text("timeout") in ("0", "0s"):
-                return parse_state_test(call, self._selection(call.arguments), self.line.number)
-            if stated not in _CONDITIONS:
-                raise UnreadableError(
-                    "--for is read only as delete, condition=Ready or condition=Available"
-                )
-            condition = _CONDITIONS[stated]
-            timeout = parse_seconds(call.text("timeout", _DEFAULT_WAIT), "--timeout")
-        selection = self._selection(call.arguments)
+        stated = call.text("for")
+        condition = _CONDITIONS.get(stated.lower().removesuffix("=true"))
+        ready_replicas = 0
+        if stated == _HAS_NODE:
+            condition = "scheduled"
+        elif match := _READY_REPLICAS.fullmatch(stated):
+            condition = "ready-replicas"
+            ready_replicas = int(match[1])
+        if condition is None and call.text("timeout") in ("0", "0s"):
+            return parse_state_test(call, self._selection(call.arguments), self.line.number)
+        if condition is None:
+            raise UnreadableError(
+                "--for is read only as delete, condition=Ready, Available or PodScheduled, "
+                f"{_HAS_NODE} or jsonpath={{.status.readyReplicas}}=N"
+            )
+        timeout = parse_seconds(call.text("timeout", _DEFAULT_WAIT), "--timeout")
         return WaitFor(
-            **self._common_fields, selection=selection, condition=condition, timeout=timeout
+            **self._common_fields,
+            selection=self._selection(call.arguments),
+            condition=condition,
+            ready_replicas=ready_replicas,
+            timeout=timeout,
         )
 
 

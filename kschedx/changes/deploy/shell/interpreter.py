@@ -23,6 +23,12 @@ from kschedx.changes.deploy.commands import CommandRunner
 from kschedx.changes.deploy.errors import ShellError
 from kschedx.changes.deploy.shell import Line
 from kschedx.changes.deploy.shell.dates import date_output
+from kschedx.changes.deploy.shell.exit_status import (
+    LAST_STATUS,
+    evaluate_status_test,
+    require_no_status,
+    status_mark,
+)
 from kschedx.changes.deploy.shell.limits import TooLargeError
 from kschedx.changes.deploy.shell.lines import LineReader
 from kschedx.changes.deploy.shell.pipes import (
@@ -83,10 +89,14 @@ class Interpreter:
         """The status of the last `$(...)`. In bash, a command without a program ends with it."""
 
     def run(self, statements: Sequence[Chain]) -> None:
+        self._set_status(success=True)
         try:
             self._run_block(statements, is_tested=False)
         except TooLargeError as error:
             self._runner.refuse(self._line, error)
+
+    def _set_status(self, *, success: _Success) -> None:
+        self._variables.values[LAST_STATUS] = status_mark(success=success)
 
     def _refuse(self, error: KschedxError) -> None:
         """Report that the current line cannot be read, unless a simulation is skipping it."""
@@ -127,6 +137,7 @@ class Interpreter:
                 else:
                     with self._skipping():
                         self._run_statement(link, is_tested=True)
+                self._set_status(success=success)
         return success
 
     def _require_known_success(self, success: _Success) -> bool:
@@ -176,9 +187,12 @@ class Interpreter:
         if self._saved_files:
             require_other_files(words, self._saved_files)
         self._saved_files.update(command.saved_files)
-        return Line(self._line, words, stdin)
+        line = Line(self._line, words, stdin)
+        if program_of(words) not in (*_WITHOUT_EFFECT, "["):
+            require_no_status(line)
+        return line
 
-    def _run_simple_command(self, command: SimpleCommand) -> bool:
+    def _run_simple_command(self, command: SimpleCommand) -> _Success:
         """Run a command that is not part of a pipe, and return whether it succeeds."""
         first_word = command.words[0] if command.words else ()
         if unquoted_text(first_word) == "export":
@@ -189,6 +203,8 @@ class Interpreter:
         line = self._expand(command)
         if not line.words:
             return self._substitution_succeeds
+        if line.words[0] == "[":
+            return has_unknown_value(line) or evaluate_status_test(line.words)
         if line.words[0] == "set":
             return self._set_options(" ".join(line.words))
         return line.words[0] in _WITHOUT_EFFECT or self._session.run(line)
@@ -235,6 +251,7 @@ class Interpreter:
             self._refuse(error)
             return UNKNOWN
         self._substitution_succeeds = succeeds or has_or_true
+        self._set_status(success=self._substitution_succeeds)
         return text
 
     def _substitution_output(self, line: Line) -> tuple[str, bool]:

@@ -20,6 +20,7 @@ from typing import Final
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record
 from kschedx.changes.deploy.errors import UnreadableError
+from kschedx.changes.deploy.shell.exit_status import LAST_STATUS
 from kschedx.changes.deploy.shell.grammar import ShellToken, TokenKind, statements_of
 from kschedx.changes.deploy.shell.limits import (
     MAX_OPERATORS,
@@ -57,7 +58,7 @@ _UNSUPPORTED_EXPANSIONS: Final = {
     r"\$?\((?=\()|\$\[": ("arithmetic", _WRITE_OUT_HINT),
     r"(?<==)\(": ("an array", 'write NAMES="a b", and for NAME in $NAMES'),
     r"[<>]\(": ("a process substitution", "save the output, and name that file"),
-    r"\$[-0-9@*#?$!]": ("an argument or a special variable", "use a name, and --env NAME=VALUE"),
+    r"\$[-0-9@*#$!]": ("an argument or a special variable", "use a name, and --env NAME=VALUE"),
     r"\$\\\n": ("a line break after $", "join the lines"),
     r"`[^`]*`?": ("these backquotes", "write $(...)"),
 }
@@ -256,6 +257,8 @@ class _Scanner:
         line = self._line
         if match := self._take(r"\$([A-Za-z_](?:[A-Za-z0-9_]|\\\n)*+)"):
             return Variable(match[1].replace("\\\n", ""), is_quoted)
+        if self._take(r"\$\?"):
+            return Variable(LAST_STATUS, is_quoted)
         if self._take(r"\$\{"):
             return self._read_braced_variable(is_quoted=is_quoted)
         if self._take(r"\$\((?!\()"):

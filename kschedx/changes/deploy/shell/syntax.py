@@ -29,7 +29,7 @@ class Literal(Record):
 
 
 class Variable(Record):
-    """`$NAME`, `${NAME}` or `${NAME:-default}`."""
+    """`$NAME`, `${NAME}`, `${NAME:-default}` or `$?`."""
 
     name: str
     is_quoted: bool
