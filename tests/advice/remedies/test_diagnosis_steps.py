@@ -38,3 +38,24 @@ def test_last_resort_is_only_for_a_request_that_no_simulated_fix_lowers(nodes, i
 
     lowering = [fix.codes for fix in card.shown if "request" in fix.action]
     assert lowering == ["lower-request" if is_simulated else "manual-step"]
+
+
+def test_taint_in_the_autoscalers_event_is_no_mistake_if_the_pods_own_nodes_are_full():
+    *web, pending = deployment("web", "3", "n1", "")
+    event = {
+        "apiVersion": "v1",
+        "kind": "Event",
+        "metadata": {"name": "no-scale-up", "namespace": "default"},
+        "involvedObject": {"kind": "Pod", **pending["metadata"]},
+        "reason": "NotTriggerScaleUp",
+        "message": "pod didn't trigger scale-up: 1 node(s) had untolerated taint {team: ml}",
+        "source": {"component": "cluster-autoscaler"},
+    }
+
+    reserved = node("n2", "1")
+    reserved["spec"] = {"taints": [{"key": "team", "value": "ml", "effect": "NoSchedule"}]}
+
+    card = why([node("n1"), reserved, *web, pending, event])
+
+    (toleration,) = (fix for fix in card.fixes if fix.action.startswith("Add a toleration"))
+    assert toleration.rule == "reserved-nodes"

@@ -28,6 +28,7 @@ from kschedx.advice.remedies.autoscaler.pools import advice_for_unsuitable_pool,
 from kschedx.advice.remedies.diagnosis_steps.common_steps import advise_waiting
 from kschedx.advice.remedies.diagnosis_steps.own_spec import diff_of_edits, toleration_diff
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
+from kschedx.advice.remedies.node_search.usable_nodes import UsableNodes
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, join_names
@@ -126,11 +127,12 @@ def node_group_steps(evidence: Evidence, proposer: Proposer) -> Iterator[ManualS
         taint_key = scale_up.event.taint_key
         taint = scale_up.event.taint if taint_key else f"the {scale_up.group_noun}'s taint"
         note = f"removing the taint from the {scale_up.group_noun} instead opens it to all pods"
+        borrows = _keeps_pod_off_nodes_of_others(taint_key, evidence)
         step = make_step(
             f"Add a toleration for {taint}, if the pod may use such nodes",
             (Row(Label.NOTE, note, is_detail=True),),
-            remedy=RemedyKind.ADD_TOLERATION,
-            repairs_cause=True,
+            remedy=RemedyKind.BORROW_NODES if borrows else RemedyKind.ADD_TOLERATION,
+            repairs_cause=not borrows,
             in_template=True,
         )
         yield replace(step, diff=toleration_diff(evidence, taint_key or "TAINT_KEY"))
@@ -145,6 +147,18 @@ def node_group_steps(evidence: Evidence, proposer: Proposer) -> Iterator[ManualS
             remedy=RemedyKind.NEW_POOL,
             repairs_cause=True,
         )
+
+
+def _keeps_pod_off_nodes_of_others(taint_key: str, evidence: Evidence) -> bool:
+    """Return whether nodes in service have the taint, while the pod's own nodes are only full.
+
+    A tainted group without any node may have been made for this very pod.
+    """
+    cluster = evidence.cluster
+    taints = (taint for view in cluster.nodes.values() for taint in view.node.spec.taints)
+    if not any(taint.key == taint_key for taint in taints):
+        return False
+    return UsableNodes.of(evidence.attempt, cluster, cannot_grow=False).are_only_full
 
 
 def _awaited_group_creator(evidence: Evidence, proposer: Proposer) -> str:
