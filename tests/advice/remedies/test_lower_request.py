@@ -2,7 +2,7 @@
 
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.changes.scenarios.rollout.change import with_requests
-from tests.advice.cards import applied, in_why_and_try, of_new_workload, why
+from tests.advice.cards import applied, in_why_and_try, of_cell, of_new_workload, why
 from tests.advice.objects import limit_range
 from tests.replay.simulate.clusters import (
     choice,
@@ -60,3 +60,12 @@ def test_lower_request_leaves_room_for_the_next_rollout(command):
 
     assert "+ cpu: 4500m" in fix.text
     assert "room for the next rollout" in fix.text
+
+
+@in_why_and_try
+def test_earlier_number_in_a_larger_unit_is_corrected_and_gets_no_larger_nodes(command):
+    card = of_cell(command, "wrong-unit.statefulset")
+
+    assert card.shown[0].kind == "correct-value"
+    assert card.shown[0].action.endswith("from 512Gi to 512Mi")
+    assert "add-node" not in card.offered

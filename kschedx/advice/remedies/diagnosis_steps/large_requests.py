@@ -79,6 +79,9 @@ class PodTooLargeProposer(Proposer):
             is_far_too_large = diagnosis.requested > 2 * diagnosis.usable
             is_mistake = is_far_too_large or evidence.replay_autoscaler is None
             cut = _lower_request(earlier_request, evidence)
+            # The earlier number in a larger unit, as with 512Gi after 512Mi, is a typo.
+            if replace(earlier_request, who_requests_it="") in diagnosis.wrong_units(evidence):
+                cut = replace(cut, corrects_unit=True)
             cluster_today = evidence.cluster_before or evidence.cluster
             if is_mistake and not is_earlier_request_too_low(cut, evidence.pod, cluster_today):
                 yield (cut,)
