@@ -6,8 +6,11 @@ from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.trials.request_limits import highest_request_rows
 from kschedx.base.record import replace
 from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.placement import HOSTNAME
 from kschedx.model.cluster.views import ClusterView
+from tests.advice.cards import why
 from tests.builders import node, pod, setup, snapshot
+from tests.replay.simulate import clusters
 
 CUT = LowerRequest("cpu", 4000, 2900, "main")
 
@@ -24,3 +27,22 @@ def test_request_that_replaces_a_default_gets_no_second_limit(cut, expected):
     rows = highest_request_rows((cut,), lambda edits: edits[0].after <= 2930, wanted, cluster)
 
     assert [row.text for row in rows] == expected
+
+
+def test_amount_that_would_fit_does_so_for_the_old_pods_of_on_delete_too():
+    """Each pod needs a node of its own. The waiting pod could have 4 cpu, but the old one not."""
+    apart = {"labelSelector": {"matchLabels": {"app": "db"}}, "topologyKey": HOSTNAME}
+    affinity = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [apart]}}
+    on_delete = {"updateStrategy": {"type": "OnDelete"}}
+    _, old_pod, _ = clusters.stateful_set("db", "1", "n1", "", affinity=affinity)
+    item, _, new_pod = clusters.stateful_set(
+        "db", "32", "n1", "", workload_spec=on_delete, affinity=affinity
+    )
+    item["status"]["updateRevision"] = "db-new"
+    new_pod["metadata"]["labels"] = {"app": "db", "controller-revision-hash": "db-new"}
+    nodes = clusters.node("n1", "3"), clusters.node("n2", "4")
+
+    card = why([*nodes, item, old_pod, new_pod], "sts/db")
+
+    assert "up to 3 would fit too" in card.fix("lower-request+recreate-pods").text
+    assert card.fix("add-node").action.startswith("Add 2 nodes")

@@ -36,7 +36,6 @@ KNOWN_FAULTS = {
     "idle-neighbour.surging-daemonset": "after: priority",
     "lost-toleration.daemonset": "after: correct-value; before: rollback",
     "lost-toleration.surging-daemonset": "after: correct-value; before: rollback",
-    "missing-claim.on-delete": "after: create-missing",
     "missing-claim.recreate": "after: create-missing",
     "missing-key.cronjob": "after: create-missing; before: correct-value",
     "missing-key.daemonset": "before: correct-value",
@@ -45,9 +44,7 @@ KNOWN_FAULTS = {
     "missing-key.recreate": "before: correct-value",
     "missing-key.statefulset": "before: correct-value",
     "missing-key.surging-daemonset": "before: correct-value",
-    "more-cpu.deployment": "before: add-machines",
     "more-cpu.on-delete": "before: priority",
-    "more-cpu.statefulset": "before: add-machines",
     "over-quota.statefulset": "after: request-much-lower",
     "pod-security.daemonset": "after: relax-rule",
     "pod-security.deployment": "after: relax-rule",
@@ -57,9 +54,6 @@ KNOWN_FAULTS = {
     "selector-typo.cronjob": "after: relax-rule",
     "selector-typo.daemonset": "after: correct-value, open-node; before: rollback",
     "selector-typo.surging-daemonset": "after: correct-value, open-node; before: rollback",
-    "taken-port.deployment": "before: add-machines",
-    "taken-port.statefulset": "before: add-machines",
-    "wrong-unit.statefulset": "before: new-pool",
 }
 """The cases whose cards differ in a way that the design does not call for.
 

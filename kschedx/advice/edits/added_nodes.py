@@ -577,11 +577,12 @@ def _count_by_zone(parts: Sequence[AddedNodes]) -> Counter[str]:
 def had_node_in_zone_of_volume(edit: AddNode, wording: Wording) -> bool:
     """Return whether the pod's volume shows that its pool has had a node in the edit's zone.
 
-    A pod that selects its pool by name got its volume where a node of that pool was.
+    A pod that selects only that pool got its volume where a node of that pool was.
     """
-    copied = wording.cluster.nodes[edit.copied_node].labels
-    selector = wording.pod.spec.node_selector
-    selects_pool = any(key in copied and selector.get(key) == copied[key] for key in POOL_LABELS)
+    pools = wording.target_pools
+    pool = pools.all_pools.by_node[edit.copied_node]
+    selected_pools = pools.all_pools.containing(pools.access.selected)
+    selects_pool = bool(pools.selectors) and selected_pools == [pool]
     volumes = [volume for _, volume in bound_volumes(wording.pod, wording.cluster.snapshot)]
     labels = edit.empty_node(wording.cluster).labels
     affinities = filter(None, map(volume_node_affinity, volumes))

@@ -20,10 +20,13 @@ from kschedx.advice.edits.rollback import UndoRollout
 from kschedx.advice.edits.workloads import NEXT_ROLLOUT_NOTE, ScaleDown
 from kschedx.advice.repetition import Repetition
 from kschedx.advice.trials.amounts import find_lasting_cut, minimize_amounts
+from kschedx.advice.trials.facts import is_in_rollout
 from kschedx.advice.trials.request_limits import MAX_WORK_OF_TRIAL, highest_request_rows
 from kschedx.base.caching import cached_for_last
 from kschedx.base.record import replace
 from kschedx.base.work import Allowance, SearchKind, work_done
+from kschedx.changes.scenarios.pending_pod import evidence_of
+from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.waiting import WaitingSimulations
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.mutations.new_pod import recreated_pod
@@ -33,7 +36,7 @@ from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.effect import Effect, Range
 from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.end_state import add_moved_pods
-from kschedx.replay.simulate.experiment import Experiment, WantedOutcome
+from kschedx.replay.simulate.experiment import LACKING_STOP_CODES, Experiment, WantedOutcome
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.pod_limit import MAX_PODS_PER_CONTROLLER
@@ -130,6 +133,16 @@ class OutcomeSimulator:
             with Allowance(SearchKind.ROLLOUT_OF_FIX):
                 self._at_best[key] = self._experiment(edits, pod).first_outcome()
         return self._known.get(key) or self._at_best.get(key)
+
+    def explain_stop(self, edits: Edits, pod: Pod) -> Evidence | None:
+        """Return the evidence on the workload's pod that stays Pending with these edits, if any."""
+        experiment = _with_old_pods_replaced(self._experiment(edits, pod))
+        result = experiment.failing_result()
+        if result is None:
+            return None
+        world = result.world
+        pending = (live for live in active_pods_of(experiment.owner, world.store) if not live.node)
+        return next((evidence_of(world, live) for live in pending), None)
 
     def of_group(self, edits: Edits, pods: Sequence[Pod]) -> Outcome | None:
         """Return how far these waiting pods get, in one order of events; None at the work limit.
@@ -295,10 +308,40 @@ def shared_outcomes(waiting: WaitingSimulations) -> OutcomeSimulator:
 def _run_experiment(experiment: Experiment, edits: Edits, wanted: WantedOutcome) -> Outcome:
     """Return the experiment's outcome, including the pods that the edits themselves stop."""
     outcome = experiment.outcome(wanted)
+    if edits and outcome.reaches_goal:
+        outcome = _failure_of_other_replicas(experiment) or outcome
     for edit in edits:
         if isinstance(edit, ScaleDown):
             outcome = _with_scale_down(outcome, edit, experiment.before)
     return add_moved_pods(outcome, moved_pods(edits), experiment.before, held_pods(edits))
+
+
+def _with_old_pods_replaced(experiment: Experiment) -> Experiment:
+    """Return the experiment in which somebody finishes a rollout with the strategy OnDelete.
+
+    It is returned as it is for any other workload, and if no such rollout is under way.
+    """
+    workload = experiment.item
+    if workload is None or workload.replaces_pods:
+        return experiment
+    before = experiment.before
+    if not is_in_rollout(before.store.workloads.get(experiment.owner), before.snapshot):
+        return experiment
+    return replace(experiment, item=workload.one_pod_at_a_time())
+
+
+def _failure_of_other_replicas(experiment: Experiment) -> Outcome | None:
+    """Return how a rollout with OnDelete gets stuck once its old pods are deleted; else None.
+
+    They will get the same template as the waiting pods, so a fix has to be enough for them too.
+    """
+    finished = _with_old_pods_replaced(experiment)
+    if finished is experiment:
+        return None
+    outcome = finished.first_outcome()
+    if outcome.not_checked or not (outcome.stop and outcome.stop.code in LACKING_STOP_CODES):
+        return None
+    return replace(outcome, assumptions=(*outcome.assumptions, "its old pods are deleted in turn"))
 
 
 def _with_scale_down(outcome: Outcome, edit: ScaleDown, before: InitialState) -> Outcome:

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import enum
 from collections.abc import Callable, Iterator, Sequence
-from itertools import islice
+from itertools import chain, islice
 from typing import Final, NamedTuple, Self
 
 from kschedx.base.record import Record, cached_property, replace
@@ -154,6 +154,12 @@ class Experiment(Record, dict=True):
             return first
         return self._outcome_over_all_orders(first, result.world, wanted)
 
+    def failing_result(self) -> Result | None:
+        """Return a simulation in which the workload falls short; None if no order shows that."""
+        first = self._first_run
+        orders = chain([first], self._other_orders(first.outcome, first.result.world))
+        return next((order.result for order in orders if not order.outcome.reaches_goal), None)
+
     def with_next_rollout(self, outcome: Outcome) -> Outcome:
         """Add to a successful outcome what would stop a later `kubectl rollout restart`."""
         if self.item and outcome.stop is None and outcome.reaches_goal:
@@ -207,7 +213,7 @@ class Experiment(Record, dict=True):
         # Further orders cannot improve the worst outcome. Only MAY_REACH_GOAL looks at the best.
         if wanted is not WantedOutcome.MAY_REACH_GOAL and not wanted.includes(first):
             return first
-        outcomes = [first, *self._other_outcomes(first, world)]
+        outcomes = [first, *(order.outcome for order in self._other_orders(first, world))]
         worst = Outcome.worst_of(outcomes)
         if not wanted.includes(worst):
             return worst
@@ -219,10 +225,10 @@ class Experiment(Record, dict=True):
             search.add(outcome, result.world)
         return search.outcome(self.before)
 
-    def _other_outcomes(self, first: Outcome, world: World) -> Iterator[Outcome]:
-        """Yield the outcomes of the orders of events that the first simulation suggests trying."""
+    def _other_orders(self, first: Outcome, world: World) -> Iterator[_SimulatedOrder]:
+        """Simulate the orders of events that the first simulation suggests trying."""
         if self.late_nodes:
-            yield self._run(Choices(), self.late_nodes).outcome
+            yield self._run(Choices(), self.late_nodes)
         old_nodes = self.before.cluster.nodes
         all_nodes = world.initial.cluster.nodes
         adds_several_nodes = len(all_nodes) > len(old_nodes) + 1
@@ -235,16 +241,16 @@ class Experiment(Record, dict=True):
             ]
             if first.others_placed:  # Pending pods of other workloads have taken some of the room
                 # The workload's pods may be in back-off each time, so that other pods come first.
-                yield self._run(Choices(), added, others_first=True).outcome
+                yield self._run(Choices(), added, others_first=True)
             if first.replaces_pods and self.item == self.before.store.workloads.get(self.owner):
                 # A rollout goes on with the first node, and may preempt before the last has come.
-                yield self._run(Choices(), added).outcome
+                yield self._run(Choices(), added)
         # Where pods have raced for the same room, let another one win.
         for choices in world.choices.with_other_winners():
-            yield self._run(choices).outcome
+            yield self._run(choices)
         if first.victims or not first.reaches_goal or world.scale_up_varies:
             # The opposite of every choice shows how much better it can end.
-            yield self._run(Choices(takes_last_option=True), with_ties=True).outcome
+            yield self._run(Choices(takes_last_option=True), with_ties=True)
 
     def _sampled_outcomes(self, first: Outcome, world: World) -> Iterator[Outcome]:
         """Yield the outcomes of pseudo-random orders, if other pods compete with the workload's."""

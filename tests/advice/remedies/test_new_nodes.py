@@ -13,7 +13,7 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.storage import CSINode, PersistentVolume, PersistentVolumeClaim
 from kschedx.model.cluster.new_nodes import per_node_labels
-from tests.advice.cards import in_why_and_try, of_new_workload, why
+from tests.advice.cards import in_why_and_try, of_cell, of_new_workload, why
 from tests.advice.found import fixes_for, fixes_for_pod, texts
 from tests.builders import cluster, node, pod, setup, snapshot
 from tests.replay.simulate import clusters
@@ -299,3 +299,36 @@ def test_new_pool_does_not_promise_to_schedule_pods_that_select_the_old_one():
 
     assert "nodeSelector" in fix.text
     assert "also schedules" not in fix.text
+
+
+def test_selected_pool_grows_before_a_node_of_another_pool_is_relabelled():
+    """The other pool has a node in the volume's zone, and comes first by name."""
+
+    def member(name, pool, zone):
+        labels = {"eks.amazonaws.com/nodegroup": pool, "example.com/role": pool, ZONE: zone}
+        return clusters.node(name, labels=labels)
+
+    database = stateful_set("db", "1", "", nodeSelector={"example.com/role": "desks"})
+    nodes = member("a", "platform", "z1"), member("b", "desks", "z2")
+
+    card = why([*nodes, *with_volumes(database, ZONE, "z1")], "sts/db")
+
+    fix = card.fix("add-node")
+    assert fix.action.endswith("to pool desks in zone z1")
+    assert "--nodegroup-name desks --scaling-config desiredSize=2" in fix.text
+
+
+@pytest.mark.parametrize(
+    ("cell", "nodes"),
+    [
+        ("more-cpu.on-delete", "3 nodes to pool apps: 1 in zone zone-0, 1 in zone zone-1, 1 in"),
+        # Two other workloads are stuck in the same way, and take new nodes too.
+        ("more-cpu.deployment", "9 nodes like node-0"),
+        ("more-cpu.statefulset", "9 nodes to pool apps: 3 in zone zone-0, 3 in zone zone-1, 3 in"),
+    ],
+)
+def test_stuck_rollout_gets_nodes_for_its_later_pods_too(cell, nodes):
+    fix = of_cell("why", cell).fix("add-node")
+
+    assert fix.is_complete
+    assert nodes in fix.action

@@ -201,13 +201,17 @@ def _standard_key(key: str, node: NodeView) -> str:
 
 def new_node_sort_key(edit: AddNode, target_pools: TargetPools) -> tuple[int, ...]:
     """Return a sort key for new nodes that puts plain copies from the pod's own pools first."""
+    # A pool can put a node into another zone. Any other label has to be set on the node by hand,
+    # and is lost when the pool replaces that node.
+    is_relabelled = any(not is_zone_label(key) for key, _ in edit.labels)
     if not target_pools.prefers_pool_names:  # The cluster is too small for pools to matter.
-        return edit.needs_new_pool, edit.difference_count
+        return edit.needs_new_pool, is_relabelled, edit.difference_count
     pool = target_pools.all_pools.by_node[edit.copied_node]
     like = target_pools.cluster.nodes[edit.copied_node].node
     is_unusual = machine_type(like) != pool.machine_type
     return (
         edit.needs_new_pool,
+        is_relabelled,
         edit.difference_count,
         target_pools.rank(edit.copied_node),
         is_unusual,

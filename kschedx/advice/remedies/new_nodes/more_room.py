@@ -71,9 +71,11 @@ class RoomSearch(Record, dict=True):
     lost_zones: Collection[str] = ()
     """The zones that fail in the simulation, and so get no new nodes."""
 
-    def find(self) -> Edits:
-        """Return the mildest edits with which the change gets through; () if none are found."""
-        edits: Edits = ()
+    def find(self, edits: Edits = ()) -> Edits:
+        """Return the mildest edits with which the change gets through; () if none are found.
+
+        The search begins with `edits`, and adds room to them.
+        """
         for _ in range(_MAX_ROUNDS):
             ending = self.simulate(edits)
             if ending.is_solved:

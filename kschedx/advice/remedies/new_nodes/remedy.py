@@ -44,6 +44,21 @@ def _propose_larger_machine(incident: Incident) -> Iterator[Proposal]:
         yield from map(Candidate.of_manual_step, larger_machine_steps(evidence))
 
 
+def _extend_to_whole_rollout(incident: Incident) -> Iterator[Proposal]:
+    """Yield a fix with more nodes, if those for the waiting pods leave their rollout stuck."""
+    outcomes = incident.outcomes
+    if incident.is_foreseen or outcomes is None or not incident.facts.can_be_repeated:
+        return
+    node_fixes = [fix for fix in incident.fixes if set(fix.codes) == {AddNode.code}]
+    if not node_fixes or not all(fix.is_partial for fix in node_fixes):
+        return
+    from kschedx.advice.remedies.new_nodes.room_for_rollout import (
+        nodes_for_whole_rollout,  # it is slow to import
+    )
+
+    yield from nodes_for_whole_rollout(node_fixes[0], incident, outcomes)
+
+
 def propose_nodes_before_change(goal: Goal) -> Iterator[Trial]:
     """Yield a trial that adds nodes before the user's change, so that no pod stays Pending.
 
@@ -90,6 +105,7 @@ def buys_machine_for_surge(candidate: Candidate, problem: ProblemFacts) -> bool:
 
 REMEDY: Final = Remedy(
     propose=_propose_larger_machine,
+    revise=_extend_to_whole_rollout,
     for_unschedulable_pod=_propose_nodes,
     against_risk=dict.fromkeys(RISKS_OF_MISSING_PODS, propose_nodes_before_change),
 )
