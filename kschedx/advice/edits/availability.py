@@ -119,10 +119,15 @@ class KeepReplicas(Edit):
             yield Diff(str(self.owner), "spec", (*removed, *added)).row
         if (owners := self._field_owners_if_reset(wording.cluster)) is None:
             return
-        if owners.server_side:
-            note = "first let another field manager own replicas, or the apply resets them to 1"
-        else:
+        hand_over = "first let another field manager own replicas, or the apply resets them to 1"
+        if self._has_last_applied(owners, wording.cluster):
             note = "without the command, the apply resets the replicas to 1"
+        elif owners.server_side:
+            note = hand_over
+        elif owners.deploy_tool.keeps_releases:
+            note = "the first upgrade without the field resets the replicas to 1"
+        else:
+            note = f"if it was applied server-side, {hand_over}"
         yield Row(Label.NOTE, note)
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
@@ -132,8 +137,8 @@ class KeepReplicas(Edit):
         if not self.is_autoscaled:
             change: Operation = {"op": "add", "path": "/spec/replicas", "value": self.replicas}
             return replace(step, target=ObjectIdentity(*self.owner), patch=(change,))
-        if owners is None or owners.server_side:
-            return step  # a server-side apply has no last applied manifest to edit
+        if owners is None or not self._has_last_applied(owners, cluster):
+            return step
         name = f"{self.owner.kind.lower()}/{self.owner.name}", "-n", self.owner.namespace
         patch = "--type=merge", "-p", compact_json({"spec": {"replicas": None}})
         commands = (
@@ -142,6 +147,15 @@ class KeepReplicas(Edit):
             kubectl("apply", "set-last-applied", "-f", "-"),
         )
         return replace(step, command=join_commands(commands, " | "))
+
+    def _has_last_applied(self, owners: FieldOwners, cluster: ClusterView) -> bool:
+        """Return whether the workload may have a last applied manifest that the next apply uses."""
+        if owners.server_side or owners.deploy_tool.keeps_releases:
+            return False
+        stored = find_object(ObjectIdentity(*self.owner), cluster.snapshot)
+        # With all its fields in the input, such a manifest would have shown the owners.
+        is_whole = stored is not None and cluster.snapshot.original(stored) is not None
+        return owners.own is not None or not is_whole
 
     def _field_owners_if_reset(self, cluster: ClusterView) -> FieldOwners | None:
         """Return the workload's field owners, if an apply without `replicas` may reset that field.
