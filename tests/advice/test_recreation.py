@@ -140,7 +140,7 @@ def test_try_does_not_pass_a_pipe_that_keeps_the_ephemeral_containers():
     assert verdict_of(items, script) == "not-checked"
 
 
-def test_try_does_not_copy_a_pod_of_which_the_input_lacks_fields():
+def test_try_does_not_refuse_the_copy_of_a_pod_for_a_field_that_the_input_lacks():
     waiting = bare()
     del waiting["spec"]["containers"][0]["image"]
 
@@ -148,7 +148,7 @@ def test_try_does_not_copy_a_pod_of_which_the_input_lacks_fields():
 
     answer = answer_of([NODE, waiting], "try", "-", script=script)
 
-    assert "the input lacks some fields of Pod default/p" in answer.err
+    assert "It leaves Pod default/p with 1 of 1 pods Ready" in answer.out
 
 
 RESTRICTED = {

@@ -73,10 +73,12 @@ class FieldTreatments(Record, dict=True):
 
     write: Write
     cluster: Snapshot
+    is_simulated: bool = False
+    """Whether a script simulates this write, although the role of its kind may say otherwise."""
 
     @cached_property
     def role(self) -> KindRole:
-        return role_of_write(self.write, self.cluster)
+        return KindRole.SIMULATED if self.is_simulated else role_of_write(self.write, self.cluster)
 
     def changes_with_treatment(self, treatment: Treatment) -> list[FieldChange]:
         """Return the changed fields that get this treatment."""

@@ -23,9 +23,10 @@ from kschedx.changes.deploy.accounting import (
 )
 from kschedx.changes.deploy.contents import contents_after_patch
 from kschedx.changes.deploy.errors import UndecidedError
-from kschedx.changes.deploy.kind_roles import KindRole, role_of
+from kschedx.changes.deploy.kind_roles import KindRole, role_in_script
 from kschedx.changes.deploy.kubectl.default_flags import DefaultFlags
 from kschedx.changes.deploy.kubectl.edits import Edit
+from kschedx.changes.deploy.node_pool_edits import only_widens_node_pool
 from kschedx.changes.deploy.request import DeletedOwner, Request
 from kschedx.changes.deploy.script_server import ScriptServer
 from kschedx.changes.deploy.selection import Selection
@@ -33,11 +34,14 @@ from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.changes.scenarios.missing_input import how_to_save_rows
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.core import Service, ServiceAccount
+from kschedx.model.api.karpenter import NodePool
 from kschedx.model.api.meta import DEFAULT_NAMESPACE, Object
 from kschedx.model.api.node import Node
+from kschedx.model.api.pod import Pod
 from kschedx.model.api.selectors import EVERYTHING
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.clock import Seconds
+from kschedx.model.cluster.ownership import owner_of
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.kinds import WORKLOADS, Kind
 from kschedx.model.snapshot.snapshot import ConfigContents
@@ -119,6 +123,7 @@ class Command(Record, kw_only=True):
     ) -> None:
         """Add a refusal to the request, or only a doubt if a missing object may in fact exist."""
         kind = named.kind
+        in_namespace = self._with_namespace(named, server)
         is_missing = error.code == "no-such-object" and not isinstance(error, NoNamespaceError)
         # If the input lacks the whole kind, the real cluster may well have the object.
         if (
@@ -128,6 +133,9 @@ class Command(Record, kw_only=True):
         ):
             request.doubts.append(_kind_not_read_error(kind, server).doubt)
             request.not_in_input_errors.append(error)
+        elif is_missing and (owned := server.dependent_of_unread(in_namespace)):
+            name = in_namespace.object_name
+            request.add_doubt(f"the input lacks {name}, which owns {owned}", DoubtCode.NOT_READ)
         else:
             request.refusals.append(error)
 
@@ -149,7 +157,7 @@ class Command(Record, kw_only=True):
         Raises UndecidedError if the kind would be simulated, but could not be read.
         """
         kind = named.kind
-        role = role_of(named.kind, named.name)
+        role = role_in_script(named.kind, named.name)
         if self.may_change_cluster:
             server.written.add((kind.name, named.name))
             # Later dry runs on the real server must know that it has not seen this change.
@@ -359,6 +367,18 @@ class EditObjects(ChangingCommand, kw_only=True):
             except RefusedError as error:
                 request.refusals.append(error)
 
+    def _widening_of_node_pool(self, named: RequestedObject, server: ScriptServer) -> Write | None:
+        """Make the edit if it only lets a NodePool add more nodes. Otherwise return None."""
+        item = server.stored(named) if named.type is NodePool else None
+        if item is None:
+            return None
+        document = self.edit(server.document(item), item, server)
+        document = server.corrected(named.object_name, document)
+        trial = server.copy().update(item, document, self.manager)
+        if trial.problems or not only_widens_node_pool(trial):
+            return None
+        return server.update(item, document, self.manager)
+
     def _has_given_up(self, request: Request) -> bool:
         """Return whether kubectl leaves the remaining objects alone.
 
@@ -370,6 +390,9 @@ class EditObjects(ChangingCommand, kw_only=True):
     def _send_untracked(
         self, named: RequestedObject, role: KindRole, server: ScriptServer, request: Request
     ) -> None:
+        if widening := self._widening_of_node_pool(named, server):
+            request.writes.append(request.require_accepted(widening))
+            return
         write = request.require_accepted(
             write_for_unread_object(
                 self._with_namespace(named, server), self.verb, self.patch, self.keys
@@ -426,6 +449,11 @@ class DeleteObjects(ChangingCommand, kw_only=True):
         for item in items:
             if server.fix_omits(ObjectName.of(item)):
                 continue
+            if isinstance(item, Pod) and owner_of(item.metadata) in server.awaited_stateful_sets:
+                if not item.spec.node_name:
+                    request.deferred_deletions.append(item)
+                    continue
+                request.add_doubt(f"the pod that replaces {item.key} is not simulated")
             try:
                 request.writes.append(server.delete(RequestedObject.of(item), orphans=self.orphans))
             except RefusedError as error:

@@ -13,7 +13,12 @@ from kschedx.base.caching import cached_for_last
 from kschedx.base.words import kind_spellings
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.meta import Object
-from kschedx.model.api.optional import QUEUE_LABEL, VOLCANO_JOB
+from kschedx.model.api.optional import (
+    QUEUE_LABEL,
+    RESOURCE_CLAIM,
+    RESOURCE_CLAIM_TEMPLATE,
+    VOLCANO_JOB,
+)
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.schema import Value
 from kschedx.model.api.workloads.workload import PodOwner
@@ -114,6 +119,16 @@ def role_of(kind: Kind | OtherKind, name: str) -> KindRole:
     return _ROLE_BY_KIND.get(kind.name) or _ROLE_BY_GROUP.get(
         kind.groups[0], KindRole.MAY_CHANGE_PODS
     )
+
+
+def is_device_claim(kind: Kind | OtherKind) -> bool:
+    """Return whether a kind is ResourceClaim or its template, which only a script simulates."""
+    return isinstance(kind, Kind) and kind.source in (RESOURCE_CLAIM, RESOURCE_CLAIM_TEMPLATE)
+
+
+def role_in_script(kind: Kind | OtherKind, name: str) -> KindRole:
+    """Return the role of an object that a command of a script names."""
+    return KindRole.SIMULATED if is_device_claim(kind) else role_of(kind, name)
 
 
 def role_of_write(write: Write, cluster: Snapshot) -> KindRole:

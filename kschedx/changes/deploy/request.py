@@ -11,6 +11,7 @@ from kschedx.base.record import Record, field
 from kschedx.base.words import kind_spellings
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.meta import Object
+from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.snapshot import ConfigContents
@@ -66,6 +67,11 @@ class Request(Record):
     """The deletions of untracked objects that pods refer to, such as ConfigMaps and Secrets."""
     deleted_untracked_names: list[ObjectName] = field(default_factory=list)
     """The names of all deleted untracked objects. An empty name stands for all of a kind."""
+    deferred_deletions: list[Pod] = field(default_factory=list)
+    """The Pending pods that are deleted after an operator has updated their StatefulSet.
+
+    Like that update, their deletion is simulated after the script.
+    """
     refused_writes: list[Write] = field(default_factory=list)
     """The writes that the server has refused."""
     supplied_pods: list[str] = field(default_factory=list)

@@ -8,14 +8,19 @@ with changed fields or with further Helm arguments. The commands get those chang
 from collections.abc import Mapping, Sequence
 from typing import Any, Self
 
+from kschedx.changes.deploy.request import DeletedOwner
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object
+from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
+from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.required_objects import required_by_ready_pods
 from kschedx.model.snapshot.admission.requirements import RequiredObject
+from kschedx.model.snapshot.kinds import WORKLOADS, Kind
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.corrections import FieldCorrection, apply_field_corrections
+from kschedx.replay.apiserver.named import RequestedObject
 from kschedx.replay.apiserver.server import Server
 
 
@@ -30,6 +35,10 @@ class ScriptServer(Server):
         """The namespace that the script has given the current context."""
         self.edited: set[ObjectName] = set()
         """The objects that a command such as `kubectl patch` has edited, and so owns fields of."""
+        self.with_set_last_applied: set[ObjectName] = set()
+        """The objects whose last applied manifest the script has set without applying it."""
+        self.awaited_stateful_sets: set[Owner] = set()
+        """The StatefulSets for whose update by an operator the script has waited."""
         self.written: set[tuple[str, str]] = set()
         """The kind and name of each written or deleted object. With a selector, the name is ""."""
         self.corrections: Sequence[FieldCorrection] = ()
@@ -40,6 +49,7 @@ class ScriptServer(Server):
     def copy(self) -> Self:
         other = super().copy()
         other.edited = set(self.edited)
+        other.with_set_last_applied = set(self.with_set_last_applied)
         other.written = set(self.written)
         return other
 
@@ -59,6 +69,22 @@ class ScriptServer(Server):
         For a kind that every cluster has, such as ServiceAccount, this shows whether it was read.
         """
         return bool(self.initial.all(kind))
+
+    def dependent_of_unread(self, named: RequestedObject) -> ObjectName | None:
+        """Return a pod or workload that is owned by a custom resource of a kind the input lacks.
+
+        It shows that the resource exists, since the garbage collector has not deleted it.
+        """
+        kind = named.kind
+        if not (isinstance(kind, Kind) and kind.custom) or self.input_has_any(kind.type):
+            return None
+        owner = DeletedOwner(f"{kind.kind}.{kind.groups[0]}", named.namespace, named.name)
+        owned_kinds: tuple[type[Object], ...] = (*WORKLOADS, Pod)
+        for owned_kind in owned_kinds:
+            for item in self.snapshot.in_namespace(owned_kind, named.namespace).values():
+                if owner.owns(item):
+                    return ObjectName.of(item)
+        return None
 
     def may_have_written(self, name: ObjectName) -> bool:
         """Return whether the script may have changed an object, or its namespace, so far."""

@@ -106,7 +106,8 @@ class CommandEnd(Record):
             contents.may_lack_any for contents in self.request.rewritten.values()
         )
         changes_config = may_remove_config or self.request.supplied_pods
-        return bool(self.drain or self.subjects or changes_config or self.request.changes)
+        changes_objects = self.request.changes or self.request.deferred_deletions
+        return bool(self.drain or self.subjects or changes_config or changes_objects)
 
 
 class ScriptEnd(Record):

@@ -149,6 +149,13 @@ FIELDS: Final[Mapping[str, Mapping[str, Treatment]]] = {
     "NamespaceSpec": _treatments(inert="finalizers"),  # only a subresource changes them
     "LimitRangeSpec": _treatments(simulated="limits"),
     "ResourceQuotaSpec": _treatments(simulated="hard scopeSelector scopes"),
+    # Devices
+    **{
+        f"resource.{version}.DeviceClaim": _treatments(
+            simulated="constraints requests", assumed="config"
+        )
+        for version in ("v1", "v1beta1", "v1beta2")
+    },
     # Storage
     "PersistentVolumeClaimSpec": _treatments(
         simulated="accessModes resources selector storageClassName volumeMode volumeName",

@@ -17,7 +17,9 @@ from kschedx.changes.deploy.accounting import (
 )
 from kschedx.changes.deploy.commands import ChangingCommand, Command
 from kschedx.changes.deploy.contents import contents_after, contents_before
-from kschedx.changes.deploy.kind_roles import KindRole, role_of
+from kschedx.changes.deploy.errors import UndecidedError
+from kschedx.changes.deploy.kind_roles import KindRole, is_device_claim, role_in_script
+from kschedx.changes.deploy.kubectl.last_applied import is_outline
 from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.script_server import ScriptServer
 from kschedx.changes.verdicts.risk import DoubtCode
@@ -27,6 +29,7 @@ from kschedx.model.api.schema import Value
 from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import KUBECTL
+from kschedx.model.snapshot.admission.pod_security import TRAITS_ANNOTATION, SecurityLevel
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import Kind
@@ -34,6 +37,7 @@ from kschedx.model.snapshot.snapshot import ConfigContents, Snapshot
 from kschedx.replay.apiserver.apply import WriteMethod
 from kschedx.replay.apiserver.errors import RefusedError
 from kschedx.replay.apiserver.named import OtherKind, RequestedObject
+from kschedx.replay.apiserver.partial_copies import is_partial_copy
 from kschedx.replay.apiserver.write import Write
 
 PARTIAL_ANNOTATION: Final = "kschedx.io/partial"
@@ -75,6 +79,10 @@ class WriteManifests(ChangingCommand, kw_only=True):
         if self.mode == "apply" and not value_at(named.manifest, "metadata.name"):
             raise RefusedError(f"{self.name} cannot use generateName", f"use {kubectl('create')}")
         named = self._with_namespace(named, server)
+        manifest = dict(named.manifest or {})
+        if is_outline(manifest) or (self.mode != "create" and is_partial_copy(manifest)):
+            problem = f"the input lacks some fields of {named.object_name}"
+            raise UndecidedError(problem, DoubtCode.NOT_READ)
         named = replace(named, manifest=server.corrected(named.object_name, named.manifest))
         # For a kind that snapshots hold, the server itself refuses to create an object twice.
         creates_twice = self.mode == "create" and server.is_known_to_exist(*named.object_name.parts)
@@ -91,7 +99,15 @@ class WriteManifests(ChangingCommand, kw_only=True):
         role = self._note_and_get_role(named, server)
         for message in self._possible_refusals(write, server):
             request.add_doubt(message, DoubtCode.MAY_BE_REFUSED)
-        request.doubts.extend(FieldTreatments(write, server.initial).doubts())
+        treatments = FieldTreatments(write, server.initial, is_device_claim(named.kind))
+        request.doubts.extend(treatments.doubts())
+        if level := _unchecked_security_level(named, write, server):
+            problem = f"the input does not show whether {write.name} passes Pod Security ({level})"
+            request.add_doubt(problem, DoubtCode.MAY_BE_REFUSED)
+        is_server_side_apply = self.mode == "apply" and self.method.server_side
+        if is_server_side_apply and write.name in server.with_set_last_applied:
+            # It goes by the managedFields, which kubectl apply set-last-applied leaves as they are.
+            request.add_doubt(f"what a server-side apply removes from {write.name} is not known")
         if may_create_config_objects(write):
             request.may_gain_objects.add(write.name.namespace)
         if role is KindRole.SIMULATED:
@@ -112,7 +128,8 @@ class WriteManifests(ChangingCommand, kw_only=True):
             server.require_namespace(named)
         # The simulation does not follow the deletion of an object with the role MAY_CHANGE_PODS.
         # So `create` could wrongly find that such an object exists, and it is applied instead.
-        if self.mode == "create" and role_of(kind, named.name) is not KindRole.MAY_CHANGE_PODS:
+        role = role_in_script(kind, named.name)
+        if self.mode == "create" and role is not KindRole.MAY_CHANGE_PODS:
             return server.create(named, self.method)
         last_applied = self.last_applied.get(named.object_name)
         last_manifest = dict(last_applied.manifest or {}) if last_applied else None
@@ -153,6 +170,17 @@ class WriteManifests(ChangingCommand, kw_only=True):
         is_new = self.mode == "create" or not server.is_known_to_exist(*write.name.parts)
         if write.name.kind in CONFIG_KINDS and is_new:
             yield from _describe_full_quotas(write.name, server.snapshot)
+
+
+def _unchecked_security_level(named: RequestedObject, write: Write, server: ScriptServer) -> str:
+    """Return the level of Pod Security that a partial copy must pass, if its settings are unknown.
+
+    The level may have been raised since the original was created. The result is empty otherwise.
+    """
+    if not is_partial_copy(named.manifest) or TRAITS_ANNOTATION in write.item.metadata.annotations:
+        return ""
+    level = SecurityLevel.of(write.name.namespace, server.snapshot, server.release)
+    return level.name if level else ""
 
 
 def _describe_full_quotas(name: ObjectName, cluster: Snapshot) -> Iterator[str]:

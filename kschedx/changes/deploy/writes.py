@@ -14,6 +14,7 @@ from typing import Final
 
 from kschedx.base.record import Record, field, replace
 from kschedx.base.words import noun_and_names
+from kschedx.changes.deploy.device_claims import doubts_about_device_claim
 from kschedx.changes.deploy.reloads import changes_data, reload_note, workloads_reloaded_by
 from kschedx.changes.deploy.request import DeletedOwner, Request
 from kschedx.model.api.core import Namespace, Service, ServiceAccount
@@ -47,6 +48,10 @@ from kschedx.replay.apiserver.errors import RefusedError
 from kschedx.replay.apiserver.write import Write
 from kschedx.replay.simulate.change import Apply, DeleteWorkload, MarkNew, PutNode, RemoveNode
 from kschedx.replay.simulate.controllers.kinds import controller_of
+from kschedx.replay.simulate.controllers.persistent_volumes import (
+    bind_immediate_claims,
+    claims_for_volume,
+)
 from kschedx.replay.simulate.effect import BARE_POD
 from kschedx.replay.simulate.events import RESYNC, Disruption
 from kschedx.replay.simulate.kubelet import retry_starts
@@ -62,6 +67,7 @@ _KNOWN_FINALIZERS: Final = (
     "foregroundDeletion",
     "kubernetes.io/pv-protection",
     "kubernetes.io/pvc-protection",
+    "resource.kubernetes.io/delete-protection",  # it goes once no pod has reserved the claim
     "service.kubernetes.io/load-balancer-cleanup",  # it goes once the load balancer is deleted
 )
 """The finalizers whose effect is simulated or harmless. Any other may keep an object forever."""
@@ -105,6 +111,7 @@ class SimulationWriter(Record):
     def write(self, write: Write) -> None:
         """Make one change. Raises RefusedError for a pod that admission refuses."""
         item = write.item
+        self.request.doubts.extend(doubts_about_device_claim(write, self._world))
         if isinstance(item, Workload):
             self._write_workload(item, write)
         elif isinstance(item, Pod):
@@ -235,6 +242,8 @@ class SimulationWriter(Record):
             )
 
         if write.orphans:  # with --cascade=orphan, the pods stay
+            if item.runs_to_completion:
+                self._release_pods(owner)
             world.forget_workload(owner)
             return
         if write.new is None:
@@ -246,6 +255,10 @@ class SimulationWriter(Record):
         # A simulated Job only replaces the pods that it loses, unless it is marked as new.
         if write.old is None or (item.runs_to_completion and was_resized):
             MarkNew((owner,)).perform(self.simulation)
+        if write.old is None and item.runs_to_completion and self._may_adopt_pods(item):
+            self.request.add_doubt(
+                f"{owner} may adopt the pods of the old Job, which is not simulated"
+            )
         world.deleted_workloads.discard(owner)
         # If a Deployment's ReplicaSet is edited, its controller may act before the Deployment's
         # controller undoes the edit.
@@ -254,6 +267,23 @@ class SimulationWriter(Record):
             controller_of(world, owner).sync()
         workload = self.amend(item) if self.amend else item
         Apply((workload,)).perform(self.simulation)
+
+    def _release_pods(self, job: Owner) -> None:
+        """Take a deleted Job's pods from it. A new Job has another selector, and adopts none."""
+        world = self._world
+        for live in world.store.pods_of(job):
+            metadata = replace(live.pod.metadata, owner_references=())
+            world.update_pod(live, replace(live.pod, metadata=metadata), owner=None)
+
+    def _may_adopt_pods(self, job: Workload) -> bool:
+        """Return whether a new Job's own selector matches pods that its predecessor has left."""
+        world = self._world
+        old_pods = world.initial.store.pods_of(Owner.of(job))
+        left = (world.store.pods.get(old.key) for old in old_pods)
+        return job.selector is not None and any(
+            live and live.owner is None and may_match(job.selector, live.pod.labels)
+            for live in left
+        )
 
     def _write_node(self, node: Node, write: Write) -> None:
         if write.new is None and _KARPENTER_FINALIZER in node.metadata.finalizers:
@@ -269,6 +299,12 @@ class SimulationWriter(Record):
     def _write_pod(self, pod: Pod, write: Write) -> None:
         world = self._world
         live = world.store.pods.get(pod.key)
+        original = world.initial.store.pods.get(pod.key)
+        is_unowned_and_waiting = live is not None and not (live.owner or live.node)
+        if live and is_unowned_and_waiting and original and original.owner and write.new is None:
+            # The waiting pod of a deleted Job is no loss of its own, so it counts for that Job.
+            self._delete_pod(world.update_pod(live, live.pod, owner=original.owner))
+            return
         if pod.metadata.controller is None:
             self._add_subject(Owner(BARE_POD, pod.namespace, pod.name))
         if write.old is None:
@@ -321,11 +357,23 @@ class SimulationWriter(Record):
         world.set_objects([item])
         self._react_to(item)
         if isinstance(item, PersistentVolume):
-            self._doubt_binding_of_volume(write)
+            self._bind_volume(item, write)
         if isinstance(item, HorizontalPodAutoscaler):
             scaled = self._scaled_into_limits(item)
             if scaled is not None:
                 self._write_workload(scaled, Write(world.store.workloads[Owner.of(scaled)], scaled))
+
+    def _bind_volume(self, volume: PersistentVolume, write: Write) -> None:
+        """Bind a relabelled volume to the one claim that it now suits, or else note a doubt."""
+        world = self._world
+        claims = claims_for_volume(volume, world.snapshot, world.server)
+        # Which of several claims comes first is chance. A changed spec may change the volume's
+        # phase, which is not simulated.
+        if len(claims) == 1 and not write.changes_spec:
+            world.set_objects(bind_immediate_claims(claims, world.snapshot, world.server))
+            self._react_to(volume)
+        else:
+            self._doubt_binding_of_volume(write)
 
     def _doubt_binding_of_volume(self, write: Write) -> None:
         """Note a doubt for the first unbound claim that may bind to the written volume."""

@@ -19,7 +19,7 @@ from kschedx.changes.verdicts.broken_workload import BrokenWorkload
 from kschedx.changes.verdicts.risk import Verdict
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.ownership import Owner, is_custom_workload
 from kschedx.model.cluster.references import ObjectName
 from kschedx.replay.simulate.change import Apply, Change, Settle
 from kschedx.replay.simulate.effect_reader import active_pods_of
@@ -37,6 +37,7 @@ def broken_workloads(result: ChangeResult, script: SimulatedScript) -> tuple[Bro
     world = script.world
     written = (Owner.of(write.old) for write in script.writes if write.old)
     touched = {*(effect.owner for effect in result.effects), *world.watched, *written}
+    touched -= {*result.rolled_out_later}
     troubled = [
         workload
         for owner in sorted(touched & world.store.workloads.keys() - {*script.unfinished})
@@ -52,10 +53,23 @@ def broken_workloads(result: ChangeResult, script: SimulatedScript) -> tuple[Bro
         if _why_stuck(owner, left_alone, script) is None:
             continue
         if reason := _why_stuck(owner, script.result, script):
-            broken.append(BrokenWorkload(ObjectName(*owner), recovers=False, reason=reason))
+            if not _rests_only_in_simulation(owner, world):
+                broken.append(BrokenWorkload(ObjectName(*owner), recovers=False, reason=reason))
         elif _is_sure_to_recover(owner, result) and (how := _describe_recovery(owner, world)):
             broken.append(BrokenWorkload(ObjectName(*owner), recovers=True, reason=how))
     return tuple(sorted(broken, key=lambda workload: workload.recovers))
+
+
+def _rests_only_in_simulation(owner: Owner, world: World) -> bool:
+    """Return whether a custom workload has got its pods, and its next step was not simulated.
+
+    The controller of an Argo Rollout, for example, only goes on for a workload that is watched.
+    """
+    if owner in world.watched or not is_custom_workload(owner.kind):
+        return False
+    before = active_pods_of(owner, world.initial.store)
+    after = active_pods_of(owner, world.store)
+    return not all(live.node for live in before) and all(live.node for live in after)
 
 
 def _if_troubled(owner: Owner, initial: InitialState) -> Workload | None:

@@ -6,7 +6,7 @@ the user wants to know whether the next Job will fit. So the objects are written
 manifests, to the cluster as the script leaves it, and their pods are placed all at once.
 """
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterable, Iterator
 
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
@@ -14,12 +14,14 @@ from kschedx.changes.deploy.manifests.plan import delete_objects, without_pods_o
 from kschedx.changes.deploy.manifests.planning import plan_writes
 from kschedx.changes.deploy.manifests.simulated import ManifestApply
 from kschedx.changes.deploy.simulated import SimulatedScript
+from kschedx.changes.deploy.target import CHANGED, Target
 from kschedx.changes.detection.manifests import assess_workloads
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.result import ChangeResult
-from kschedx.changes.verdicts.risk import origin_of
+from kschedx.changes.verdicts.risk import Doubt, origin_of
+from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.job import Job
-from kschedx.model.api.workloads.workload import PodOwner
+from kschedx.model.api.workloads.workload import PodOwner, Workload
 from kschedx.model.cluster.workload import jobs_of
 from kschedx.model.snapshot.kinds import BY_TYPE, KUEUE
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -46,17 +48,44 @@ def with_deferred_objects(result: ChangeResult, script: SimulatedScript) -> Chan
         running = [job for item in cron_jobs for job in jobs_of(item, cluster) if not job.has_ended]
         cluster = without_pods_of([*started, *running], cluster)
     plan = plan_writes(writes, cluster, plane.server)
+    # The plan is made while these pods exist, because they show what their operator adds to pods.
+    deleted_pods = tuple(pod for end in script.ends for pod in end.request.deferred_deletions)
+    if deleted_pods:
+        plan = replace(plan, pruned=deleted_pods)
     options = replace(result.options, before=result.before)
     analysis = NewPodAnalysis(ManifestApply.of(plan, plane).simulate(), options)
     issues = assess_workloads(analysis).issues
     failing = {origin_of(issue).object for issue in issues if issue.topic.prevents_scheduling}
+    rolled_out = [target for target in plan.targets if target.change == CHANGED]
+    issues = (*issues, *_doubts_about_waits(deleted_pods, rolled_out))
     notes = plan.notes_on_limits(failing)
     refused_anyway = result.next_runs.refused_anyway if result.next_runs else ()
     without_room = list(dict.fromkeys((*analysis.without_room_anyway, *refused_anyway)))
     if without_room:
         names = join_few_names(list(map(str, without_room)))
         notes = (f"a run of {names} has no room now, with or without this change", *notes)
-    return replace(result, issues_of_parts=issues, notes=notes, without_room_anyway=without_room)
+    return replace(
+        result,
+        issues_of_parts=issues,
+        rolled_out_later=[target.owner for target in rolled_out],
+        notes=notes,
+        without_room_anyway=without_room,
+    )
+
+
+def _doubts_about_waits(
+    deleted_pods: Iterable[Pod], rolled_out: Iterable[Target]
+) -> Iterator[Doubt]:
+    """Yield a doubt for each pod that is deleted after a wait for a revision that may not come."""
+    replaced = {
+        f"{target.item.namespace}/{pod.name}"
+        for target in rolled_out
+        if isinstance(target.item, Workload)
+        for pod in target.item.named_pods
+    }
+    for pod in deleted_pods:
+        if pod.key not in replaced:
+            yield Doubt(f"pod {pod.key} may get no new revision, for which the script waits")
 
 
 def _undo_writes(writes: Collection[Write], cluster: Snapshot) -> Snapshot:

@@ -141,6 +141,8 @@ class ChangeResult(Record, dict=True):
     """A function that simulates those rollouts, and returns the cluster after them."""
     issues_of_parts: Sequence[Issue] = ()
     """The risks and doubts of the parts that are simulated on their own, such as hooks."""
+    rolled_out_later: Collection[Owner] = ()
+    """The operators' workloads whose rollouts are simulated after the script, and not in it."""
     notes: Sequence[str] = ()
     without_room_anyway: Collection[ObjectName] = ()
     """The written CronJobs whose next run has no room, which is not the fault of the change."""

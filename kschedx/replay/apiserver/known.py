@@ -7,6 +7,7 @@ also remembers the manifest that each tool has applied last.
 """
 
 import copy
+from collections.abc import Iterable
 from typing import NamedTuple
 
 from kschedx.base.record import replace
@@ -45,12 +46,15 @@ class KnownObjects:
         """The objects that were passed to `learn`. They take precedence over the snapshot."""
         self._last_manifests: dict[ObjectName, dict[str, Value]] = {}
         """For each object that was applied or created, the last manifest of each manager."""
+        self._disowned: dict[ObjectName, frozenset[str]] = {}
+        """The fields of each spec that were taken out of a last manifest which the input lacks."""
 
     def copy(self) -> "KnownObjects":
         """Return a copy that later writes do not share with this instance."""
         other = copy.copy(self)
         other._written = dict(self._written)
         other._last_manifests = dict(self._last_manifests)
+        other._disowned = dict(self._disowned)
         return other
 
     def learn(self, named: RequestedObject) -> None:
@@ -70,6 +74,11 @@ class KnownObjects:
             **self._last_manifests.get(name, {}),
             tool.manager if tool else "": manifest,
         }
+
+    def disown(self, name: ObjectName, spec_fields: Iterable[str]) -> None:
+        """Record that the last applied manifest of an object no longer has these fields."""
+        keys = {f"f:{field}" for field in spec_fields}
+        self._disowned[name] = self._disowned.get(name, frozenset()) | keys
 
     def forget(self, name: ObjectName) -> None:
         """Record that an object is deleted, or that nothing is known of it any more.
@@ -151,6 +160,9 @@ class KnownObjects:
         if name in self._last_manifests and owners.own is not None:
             # After a simulated apply, its manifest shows the tool's fields, and `own` is outdated.
             return replace(owners, own={}, with_defaults=False)
+        if owners.own and (disowned := self._disowned.get(name)):
+            own = {key: fields for key, fields in owners.own.items() if key not in disowned}
+            return replace(owners, own=own)
         return owners
 
     def last_manifest(

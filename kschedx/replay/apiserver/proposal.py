@@ -102,8 +102,9 @@ class Proposal(Record, kw_only=True):
         if kind is None:  # snapshots do not hold this kind, so it has no typed form
             return self
         if old is None:
-            new = with_unread_fields(typed_with_defaults(self.after, kind, release), self.after)
-            return replace(self, new=new)
+            new = typed_with_defaults(self.after, kind, release)
+            # A partial copy brings the annotations for its unread fields along.
+            return replace(self, new=with_unread_fields(new, self.after) if self.is_whole else new)
         if isinstance(old, APPLIED_WORKLOADS):
             update = self._workload_update(old, cluster, release)
             new = update.item

@@ -73,6 +73,7 @@ from kschedx.replay.apiserver.known import KnownDocument, KnownObjects
 from kschedx.replay.apiserver.merge import without_ignored_nulls
 from kschedx.replay.apiserver.named import RequestedObject
 from kschedx.replay.apiserver.new_version import StoredObject, propose_version
+from kschedx.replay.apiserver.partial_copies import is_partial_copy, without_copy_mark
 from kschedx.replay.apiserver.preconditions import (
     dropped_resource_version,
     outdated_fields,
@@ -135,14 +136,7 @@ class Server:
 
     def document(self, item: Object) -> Value:
         """Return a copy of a stored object as plain values."""
-        document = copy.deepcopy(self.known.document_of(item).document)
-        if hasattr(item, "spec") and not isinstance(document.get("spec"), dict):
-            document["spec"] = {}
-        for container in containers_in(document):
-            container.setdefault("resources", {})  # a server always writes it
-        if not self.is_whole(item):
-            add_start_settings(pod_spec_in(document) or {}, item)
-        return document
+        return _filled_in(item, self.known.document_of(item))
 
     def require_namespace(self, named: RequestedObject) -> None:
         """Raise RefusedError if the namespace of a new object is known not to exist."""
@@ -370,6 +364,8 @@ class Server:
         name = named.object_name
         old = write.old
         known = self._find(named)
+        if old is None and is_partial_copy(named.manifest):
+            return self._create_partial_copy(write, named, method)
         if old is None and name in self._orphaned:
             return self._recreate_orphaned(write, named, method)
         owners = self._owners(named)
@@ -425,6 +421,23 @@ class Server:
             del self._orphaned[named.object_name]
         return write
 
+    def _create_partial_copy(
+        self, write: Write, named: RequestedObject, method: WriteMethod
+    ) -> Write:
+        """Create an object from a copy that lacks some fields. It is treated like an edit."""
+        name = named.object_name
+        after = without_copy_mark(dict(named.manifest or {}))
+        edited = replace(named, manifest=None)
+        as_new = Proposal(named=edited, after=after, is_whole=False, method=method)
+        if name not in self._orphaned:
+            return self._validate_and_store(write, as_new)
+        old, known = self._orphaned[name]
+        as_update = replace(as_new, old=old, before=_filled_in(old, known))
+        write = self._validate_and_store(write, as_update, as_new)
+        if not write.refusals:
+            del self._orphaned[name]
+        return write
+
     def _validate_and_store(
         self, write: Write, proposal: Proposal, to_validate: Proposal | None = None
     ) -> Write:
@@ -448,7 +461,9 @@ class Server:
         )
         if write.is_fully_compared and not (write.changes_spec or write.changes):
             write = replace(write, new=write.old)
-        uses_dry_runs = self.initial.dry_runs is not None
+        # The real server would refuse a partial copy for the fields that it lacks.
+        is_partial = proposal.manifest is None and write.old is None
+        uses_dry_runs = self.initial.dry_runs is not None and not is_partial
         if uses_dry_runs and not (write.refusals or write.is_unchanged):
             write = self._with_dry_run(write, proposal)
             if not write.refusals:
@@ -522,6 +537,18 @@ class Server:
         if new is not None:
             self.snapshot = self.snapshot.with_objects([new])
         return replace(write, new=new)
+
+
+def _filled_in(item: Object, known: KnownDocument) -> Value:
+    """Return a copy of the known document of `item`, with all that kubectl is known to print."""
+    document = copy.deepcopy(known.document)
+    if hasattr(item, "spec") and not isinstance(document.get("spec"), dict):
+        document["spec"] = {}
+    for container in containers_in(document):
+        container.setdefault("resources", {})  # a server always writes it
+    if not known.is_whole:
+        add_start_settings(pod_spec_in(document) or {}, item)
+    return document
 
 
 def _writable_part(manifest: Value, named: RequestedObject) -> Value:

@@ -2,9 +2,11 @@
 
 Such a pipe recreates an object with other immutable fields, or copies it under another name:
 `kubectl get pod web -o json | kubectl patch --local ... | kubectl replace --force -f -`. The object
-is taken from the simulated cluster, as the script's earlier commands have left it.
+is taken from the simulated cluster, as the script's earlier commands have left it. In place of
+`kubectl get`, the pipe may begin with `kubectl apply view-last-applied`.
 """
 
+import copy
 import json
 from collections.abc import Sequence
 from typing import Final
@@ -12,14 +14,21 @@ from typing import Final
 from kschedx.base.record import Record
 from kschedx.changes.deploy.errors import UndecidedError, UnreadableError
 from kschedx.changes.deploy.kubectl import edits
-from kschedx.changes.deploy.kubectl.flags import GLOBAL_FLAGS, KubectlCall, parse_flags
+from kschedx.changes.deploy.kubectl.flags import (
+    GLOBAL_FLAGS,
+    KubectlCall,
+    leading_arguments,
+    parse_flags,
+)
+from kschedx.changes.deploy.kubectl.last_applied import last_applied_manifest
 from kschedx.changes.deploy.kubectl.query import Query, require_simulated_kind
 from kschedx.changes.deploy.kubectl.reader import parse_yaml
 from kschedx.changes.deploy.selection import parse_selection
-from kschedx.model.cluster.references import ObjectName
 from kschedx.replay.apiserver.documents import containers_in, pod_spec_in
+from kschedx.replay.apiserver.partial_copies import as_partial_copy
 from kschedx.replay.apiserver.server import Server
 
+VIEW_LAST_APPLIED: Final = "apply view-last-applied"
 _GET_FLAGS: Final = f"{GLOBAL_FLAGS} output,o="
 _PATCH_FLAGS: Final = f"{_GET_FLAGS} local filename,f= patch,p= type="
 _ASK_LIVE: Final = "ask the live cluster"
@@ -31,6 +40,8 @@ class PatchedCopy(Record):
 
     query: Query
     patches: tuple[edits.Edit, ...]
+    is_last_applied: bool = False
+    """Whether the pipe copies the object's last applied manifest, and not the object."""
 
     def sample(self) -> str:
         """Return a manifest with only the object's name, with which the next command is parsed."""
@@ -45,33 +56,39 @@ class PatchedCopy(Record):
     def manifest(self, server: Server) -> str:
         """Return what the pipe prints.
 
-        Raises RefusedError if kubectl fails, and UnreadableError if the input lacks a field.
+        Raises RefusedError if kubectl fails, and UnreadableError if a patch needs a field that the
+        input lacks.
         """
         (item,) = self.query.find(self.query.selection.named[0], server.snapshot)
-        document = server.document(item)
-        # The copy of a partial pod spec would be another pod than the real copy. Every stored
-        # container has an image, so its absence shows that the input was cut down.
-        has_images = all(container.get("image") for container in containers_in(document))
-        if pod_spec_in(document) and not (server.is_whole(item) and has_images):
-            raise UnreadableError(
-                f"the input lacks some fields of {ObjectName.of(item)}", _ASK_LIVE
-            )
         try:
+            if self.is_last_applied:
+                document = copy.deepcopy(last_applied_manifest(item, server))
+            else:
+                document = server.document(item)
             for patch in self.patches:
                 document = patch(document, item, server)
         except UndecidedError as error:
             raise UnreadableError(error.doubt.message, _ASK_LIVE) from None
+        if self.is_last_applied:
+            return json.dumps(document)
+        stored = server.document(item)
+        # Every stored container has an image, so its absence shows that the input was cut down.
+        has_images = all(container.get("image") for container in containers_in(stored))
+        if pod_spec_in(stored) and not (server.is_whole(item) and has_images):
+            document = as_partial_copy(item, stored, document, server.snapshot)
         return json.dumps(document)
 
 
 def parse_copy(get: Sequence[str], patches: Sequence[Sequence[str]]) -> PatchedCopy:
     """Parse the words after "kubectl" of each command of the pipe. Raises UsageError."""
-    call = _printing_call(get, "get", _GET_FLAGS)
+    is_last_applied = " ".join(leading_arguments(get)) == VIEW_LAST_APPLIED
+    call = _printing_call(get, VIEW_LAST_APPLIED if is_last_applied else "get", _GET_FLAGS)
     selection = parse_selection(call, call.arguments, (), needs_all=False)
     if len(selection.named) != 1 or not selection.named[0].name:
         raise UnreadableError("a pipe into kubectl is read only for one object, by its name", _FORM)
     require_simulated_kind(selection.named[0])
-    return PatchedCopy(Query(selection, path=None), tuple(map(_parse_local_patch, patches)))
+    local_patches = tuple(map(_parse_local_patch, patches))
+    return PatchedCopy(Query(selection, path=None), local_patches, is_last_applied)
 
 
 def _parse_local_patch(arguments: Sequence[str]) -> edits.Edit:
@@ -86,8 +103,9 @@ def _parse_local_patch(arguments: Sequence[str]) -> edits.Edit:
 def _printing_call(arguments: Sequence[str], verb: str, known_flags: str) -> KubectlCall:
     """Parse a command that must have this verb, and print a manifest."""
     flags = parse_flags(arguments, known_flags, strict=True)
-    words = flags.pop("", ())  # the words that are not flags, of which the first is the verb
-    call = KubectlCall(verb, words[1:], flags)
-    if words[:1] != (verb,) or call.text("output") not in ("json", "yaml"):
+    words = flags.pop("", ())  # the words that are not flags, which begin with the verb
+    verb_length = len(verb.split())
+    call = KubectlCall(verb, words[verb_length:], flags)
+    if " ".join(words[:verb_length]) != verb or call.text("output") not in ("json", "yaml"):
         raise UnreadableError("kschedx cannot read this pipe", _FORM)
     return call

@@ -28,6 +28,7 @@ _CREATING: Final = f"{_WRITING} save-config validate"
 _STRICT_VERBS: Final = {
     "apply": f"{_WRITING} {_FILES} validate server-side force-conflicts selector,l= all prune "
     "prune-allowlist=",
+    "apply set-last-applied": "dry-run output,o= filename,f=",
     "autoscale": f"{_CREATING} {_FILES} min= max= cpu= cpu-percent= memory= name=",
     "expose": f"{_CREATING} {_FILES} port= target-port= protocol= type= name= selector= labels,l= "
     "cluster-ip= external-ip= session-affinity=",

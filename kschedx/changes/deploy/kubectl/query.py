@@ -10,7 +10,7 @@ from typing import Final
 
 from kschedx.base.record import Record
 from kschedx.changes.deploy.errors import UnreadableError
-from kschedx.changes.deploy.kind_roles import KindRole, role_of
+from kschedx.changes.deploy.kind_roles import KindRole, role_in_script
 from kschedx.changes.deploy.kubectl.flags import GLOBAL_FLAGS, KubectlCall, parse_flags
 from kschedx.changes.deploy.kubectl.json_path import JsonPath, parse_json_path
 from kschedx.changes.deploy.selection import Selection, parse_selection
@@ -116,7 +116,7 @@ def parse_query(arguments: Sequence[str]) -> Query:
 def require_simulated_kind(named: RequestedObject) -> Kind:
     """Return the kind of `named`. Raises UnreadableError unless a simulation tracks that kind."""
     kind = named.kind
-    if not isinstance(kind, Kind) or role_of(kind, named.name) is not KindRole.SIMULATED:
+    if not isinstance(kind, Kind) or role_in_script(kind, named.name) is not KindRole.SIMULATED:
         raise UnreadableError(
             f"a simulation does not hold the {kind.name} objects", _WRITE_OUT_HINT
         )

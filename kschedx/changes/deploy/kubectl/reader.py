@@ -33,6 +33,7 @@ from kschedx.changes.deploy.kubectl import derived, edits
 from kschedx.changes.deploy.kubectl.default_flags import ReadDefaults, default_flags
 from kschedx.changes.deploy.kubectl.flags import READING_VERBS, KubectlCall, parse_call
 from kschedx.changes.deploy.kubectl.generators import generate_object
+from kschedx.changes.deploy.kubectl.last_applied import SetLastApplied
 from kschedx.changes.deploy.kubectl.prune import ApplyAndPrune, pruned_kinds
 from kschedx.changes.deploy.kubectl.query import PLACEHOLDER_OUTPUT
 from kschedx.changes.deploy.kubectl.state_tests import parse_state_test
@@ -232,6 +233,8 @@ class _Reader(Record):
             return self._wait()
         if call.verb == "delete":
             return self._delete()
+        if call.verb == "apply set-last-applied":
+            return SetLastApplied(**self._common_fields, selection=self._selection(()))
         if call.verb == "drain":
             return self._drain()
         return self._write()

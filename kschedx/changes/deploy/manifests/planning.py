@@ -129,7 +129,11 @@ def plan_writes(
     items: list[Object] = []
     for write in writes.values():
         if BY_TYPE[type(write.item)].custom:
-            items.append(with_unknown_fields(write.item, write.after or {}))
+            item = with_unknown_fields(write.item, write.after or {})
+            # The running pods already show the effect of the fields that an edit leaves alone.
+            is_edit = write.named is not None and write.named.manifest is None
+            is_as_before = is_edit and item == with_unknown_fields(write.item, write.before or {})
+            items.append(write.item if is_as_before else item)
         else:
             items.append(write.item)
     sync = Sync(cluster, Manifests(Snapshot().with_objects(items)), server, known_writes=writes)

@@ -4,8 +4,8 @@ That grammar misreads many real words, so the parser gets only an "outline" of t
 each word is the letter w. For example, `kubectl get pods && echo done` becomes `w w w && w w`. The
 position of a node in the outline then leads back to its token.
 
-Only commands, pipes, `&&`, `|| true` and `for` loops are supported. Any other node is reported as a
-problem, and so is a word that no node accounts for.
+Only commands, pipes, `&&`, `|| true`, `for` loops and one form of `while` are supported. Any other
+node is reported as a problem, and so is a word that no node accounts for.
 """
 
 from collections.abc import Iterator, Sequence
@@ -29,6 +29,8 @@ from kschedx.changes.deploy.shell.syntax import (
     OrTrue,
     Pipeline,
     SimpleCommand,
+    Statement,
+    WhileLoop,
     Word,
     unquoted_text,
 )
@@ -169,7 +171,7 @@ class _Outline:
     def _read_block(self, nodes: Sequence[Node], depth: int) -> list[Chain]:
         return [list(self._read_chain(node, depth)) for node in nodes if node.type != ";"]
 
-    def _read_chain(self, node: Node, depth: int) -> Iterator[Pipeline | ForLoop | OrTrue]:
+    def _read_chain(self, node: Node, depth: int) -> Iterator[Statement | OrTrue]:
         """Yield the statements of a node such as `a | b && c || true`, in order."""
         require_depth(depth)
         links = _flatten_chain(node)
@@ -180,6 +182,8 @@ class _Outline:
                 yield OrTrue()
             elif first.type == "for_statement" and not piped:
                 yield from self._read_loop(first, depth)
+            elif not piped and (loop := self._read_waiting_loop(first)):
+                yield loop
             elif first.type != "&&":  # any other `||` gets here too, and is refused
                 yield from self._read_pipeline([first, *piped], depth)
 
@@ -220,6 +224,16 @@ class _Outline:
             self._report(node)
         return [ForLoop(self._token_of(node).line, name, [token.word for token in tokens], body)]
 
+    def _read_waiting_loop(self, node: Node) -> WhileLoop | None:
+        """Return the loop for `while A | B; do C; done`, and None for any other node."""
+        if not fullmatch(rb"while (w )+\| (w )+; do (w )+; done", node.text or b""):
+            return None
+        _while, pipeline, _semicolon, group = node.children
+        first, _pipe, second = pipeline.children
+        line = self._token_of(node).line
+        condition = Pipeline(line, [self._read_command(first), self._read_command(second)])
+        return WhileLoop(line, condition, self._read_command(group.children[1]))
+
     def _report(self, node: Node) -> None:
         """Add the problem that a node cannot be read."""
         self._has_reported = True
@@ -232,7 +246,7 @@ class _Outline:
         The caller reads those statements like any others, so that their problems are listed too.
         """
         self._report(node)
-        statements: list[Pipeline | ForLoop | OrTrue] = []
+        statements: list[Statement | OrTrue] = []
         stack = node.children[::-1]
         while stack:
             inner = stack.pop()

@@ -53,6 +53,8 @@ from kschedx.changes.deploy.shell.syntax import (
     OrTrue,
     Pipeline,
     SimpleCommand,
+    Statement,
+    WhileLoop,
     Word,
     unquoted_text,
 )
@@ -147,13 +149,15 @@ class Interpreter:
             self._refuse(ShellError(problem, "add || true, or leave out the pipe"))
         return success is not False
 
-    def _run_statement(self, statement: Pipeline | ForLoop, *, is_tested: bool) -> _Success:
+    def _run_statement(self, statement: Statement, *, is_tested: bool) -> _Success:
         """Run a pipeline or a loop. If it fails under `set -e`, mark the script as stopped."""
         self._line = statement.line
         self._variables.used.clear()
         try:
             if isinstance(statement, ForLoop):
                 return self._run_loop(statement, is_tested=is_tested)
+            if isinstance(statement, WhileLoop):
+                return self._run_waiting_loop(statement)
             for command in statement.commands:
                 self._variables.count(command)
             success: _Success
@@ -180,6 +184,15 @@ class Interpreter:
             self._variables.assign(loop.name, value)
             success = self._run_block(loop.body, is_tested=is_tested)
         return success
+
+    def _run_waiting_loop(self, loop: WhileLoop) -> bool:
+        """Run a loop that sleeps until a StatefulSet has a new revision."""
+        for command in loop.condition.commands:
+            self._variables.count(command)
+            _require_plain_output(command)
+        get, grep = map(self._expand, loop.condition.commands)
+        self._session.run_revision_wait(get, grep, self._expand(loop.body))
+        return True  # in bash, a loop has the status of its body, which is that of sleep
 
     def _expand(self, command: SimpleCommand) -> Line:
         words = self._variables.fields(command.words)

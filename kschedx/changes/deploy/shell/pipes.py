@@ -13,6 +13,7 @@ from typing import Final
 
 from kschedx.base.record import Record
 from kschedx.changes.deploy.errors import ShellError
+from kschedx.changes.deploy.kubectl.copies import VIEW_LAST_APPLIED
 from kschedx.changes.deploy.kubectl.flags import (
     KubectlCall,
     leading_arguments,
@@ -97,11 +98,12 @@ def parse_xargs(words: Sequence[str]) -> Xargs:
 
 
 def is_copying_pipe(lines: Sequence[Line]) -> bool:
-    """Return whether a pipe has only calls of kubectl, and begins with `kubectl get`."""
+    """Return whether a pipe has only calls of kubectl, and begins by printing an object."""
     calls = [kubectl_arguments(line.words) for line in lines]
     if None in calls or any(line.stdin is not None for line in lines):
         return False
-    return leading_arguments(calls[0] or [])[:1] == ["get"]
+    verb = leading_arguments(calls[0] or [])
+    return verb[:1] == ["get"] or " ".join(verb) == VIEW_LAST_APPLIED
 
 
 def require_other_files(words: Sequence[str], saved_files: Collection[str]) -> None:

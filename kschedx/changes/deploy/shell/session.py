@@ -14,10 +14,15 @@ from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
 from kschedx.changes.deploy.commands import Command, CommandRunner, KnownResult
 from kschedx.changes.deploy.errors import NoObjectError, ShellError
-from kschedx.changes.deploy.kubectl.copies import parse_copy
+from kschedx.changes.deploy.kubectl.copies import VIEW_LAST_APPLIED, parse_copy
 from kschedx.changes.deploy.kubectl.flags import leading_arguments, parse_call
 from kschedx.changes.deploy.kubectl.query import Query, parse_query
 from kschedx.changes.deploy.kubectl.reader import ONLY_READS
+from kschedx.changes.deploy.kubectl.revision_wait import (
+    WHILE_HINT,
+    WHILE_PROBLEM,
+    parse_revision_wait,
+)
 from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.shell import Line
 from kschedx.changes.deploy.shell.limits import MAX_COMMANDS, LimitedCounter
@@ -125,11 +130,25 @@ class ShellSession:
             manifest = copy.manifest(self._runner.server())
         except RefusedError as error:  # nothing reaches the last command, which then fails too
             request = Request(refusals=[error])
-            return self._runner.run(KnownResult(line=get.number, verb="get", request=request))
+            verb = VIEW_LAST_APPLIED if copy.is_last_applied else "get"
+            return self._runner.run(KnownResult(line=get.number, verb=verb, request=request))
         except KschedxError as error:
             self._refuse(error)
             return True
         return self.run(replace(last, stdin=manifest))
+
+    def run_revision_wait(self, get: Line, grep: Line, body: Line) -> None:
+        """Run `while get | grep; do body; done`. Raises ShellError for any other use of `while`."""
+        if any(map(has_unknown_value, (get, grep, body))):  # it has been refused already
+            return
+        arguments = kubectl_arguments(get.words)
+        if arguments is None or grep.stdin is not None or program_of(body.words) != "sleep":
+            raise ShellError(WHILE_PROBLEM, WHILE_HINT)
+        self._commands_of(body)  # its duration must be readable
+        self._commands_of(get)  # it must be for the same cluster as the other commands
+        words = *(self.attempt(self._lines.default_arguments, get) or ()), *arguments
+        if command := self.attempt(parse_revision_wait, words, grep.words, get.number):
+            self._carry_out(command)
 
     def _answer_query(self, query: Query, line: int) -> tuple[str, bool]:
         """Return what a query prints in the simulated cluster, and whether it succeeds."""

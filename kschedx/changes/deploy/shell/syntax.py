@@ -75,11 +75,22 @@ class ForLoop(Record):
     body: Sequence[Chain]
 
 
+class WhileLoop(Record):
+    """`while CONDITION; do BODY; done`, whose body is a single command."""
+
+    line: int
+    condition: Pipeline
+    body: SimpleCommand
+
+
+Statement: TypeAlias = Pipeline | ForLoop | WhileLoop
+
+
 class OrTrue(Record):
     """`|| true`."""
 
 
-Chain: TypeAlias = Sequence[Pipeline | ForLoop | OrTrue]
+Chain: TypeAlias = Sequence[Statement | OrTrue]
 """Statements that are joined by `&&`, or followed by `|| true`."""
 
 

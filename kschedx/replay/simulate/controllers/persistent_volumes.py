@@ -78,6 +78,18 @@ def bind_immediate_claims(
     return changed
 
 
+def claims_for_volume(
+    volume: PersistentVolume, snapshot: Snapshot, release: Release
+) -> list[PersistentVolumeClaim]:
+    """Return the unbound claims that could be bound to this volume."""
+    others = snapshot.all(PersistentVolume).keys() - {volume.name}
+    return [
+        claim
+        for claim in snapshot.all(PersistentVolumeClaim).values()
+        if not claim.spec.volume_name and _existing_volume(claim, snapshot, release, others)
+    ]
+
+
 def _immediate_volume(
     claim: PersistentVolumeClaim, snapshot: Snapshot, release: Release, taken: set[str]
 ) -> PersistentVolume | None:

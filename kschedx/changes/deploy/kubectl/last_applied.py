@@ -1,0 +1,95 @@
+"""Reads the commands that edit the manifest which `kubectl apply` has stored in an object.
+
+A client-side apply removes the fields that this last applied manifest has and the new one lacks. To
+hand `replicas` over to an autoscaler, a fix takes it out of that manifest first:
+`kubectl apply view-last-applied ... | kubectl patch --local ... | kubectl apply set-last-applied`.
+
+A snapshot file has only the names of the manifest's fields. An "outline" then stands for it, which
+has the fields of its spec without their values.
+"""
+
+from typing import Final
+
+from kschedx.changes.deploy.commands import ChangingCommand
+from kschedx.changes.deploy.errors import UndecidedError
+from kschedx.changes.deploy.kind_roles import KindRole
+from kschedx.changes.deploy.request import Request
+from kschedx.changes.deploy.script_server import ScriptServer
+from kschedx.changes.verdicts.risk import DoubtCode
+from kschedx.model.api.meta import Object
+from kschedx.model.api.schema import Value
+from kschedx.model.cluster.references import ObjectName
+from kschedx.model.ecosystem.deploy_tools import KUBECTL
+from kschedx.model.snapshot.kinds import BY_TYPE, Kind
+from kschedx.replay.apiserver.errors import RefusedError
+from kschedx.replay.apiserver.named import RequestedObject
+from kschedx.replay.apiserver.server import Server
+
+_OUTLINE_MARK: Final = "kschedx.io/outline"
+"""The top-level key that marks an outline, and the value of each field in its spec."""
+
+
+def last_applied_manifest(item: Object, server: Server) -> Value:
+    """Return the manifest that kubectl has applied last, or its outline.
+
+    Raises RefusedError if the object has none, and UndecidedError if that is not known.
+    """
+    name = ObjectName.of(item)
+    known = server.known.document_of(item)
+    owners = server.known.owners(name, item, known)
+    if manifest := server.known.last_manifest(name, known, KUBECTL, owners):
+        return manifest
+    if known.is_whole:
+        raise RefusedError(f"{name} has no last applied manifest")
+    if owners.own is None or owners.server_side is not False or owners.deploy_tool.keeps_releases:
+        problem = f"the input lacks the last applied manifest of {name}"
+        raise UndecidedError(problem, DoubtCode.NOT_READ)
+    kind = BY_TYPE[type(item)]
+    return {
+        "apiVersion": kind.api_version,
+        "kind": kind.kind,
+        "metadata": {"name": item.name, "namespace": item.namespace},
+        "spec": {field.removeprefix("f:"): _OUTLINE_MARK for field in owners.own},
+        _OUTLINE_MARK: True,
+    }
+
+
+def is_outline(manifest: Value) -> bool:
+    """Return whether a manifest stands for one whose values the input lacks."""
+    return _OUTLINE_MARK in manifest
+
+
+class SetLastApplied(ChangingCommand, kw_only=True):
+    """`kubectl apply set-last-applied`, which changes only what a later apply removes."""
+
+    def _send_tracked(
+        self, named: RequestedObject, kind: Kind, server: ScriptServer, request: Request
+    ) -> None:
+        manifest = dict(named.manifest or {})
+        for item in self._find(named, kind, server):
+            request.found_objects.append(item)
+            name = ObjectName.of(item)
+            earlier = last_applied_manifest(item, server)
+            owners = server.known.owners(name, item, server.known.document_of(item))
+            if owners.server_side or owners.deploy_tool.keeps_releases:
+                raise UndecidedError(f"{name} was not last written by a client-side apply")
+            server.with_set_last_applied.add(name)
+            if is_outline(manifest):
+                server.known.disown(name, _removed_spec_fields(earlier, manifest, name))
+            else:
+                server.known.remember_manifest(name, KUBECTL, manifest)
+
+    def _send_untracked(
+        self, named: RequestedObject, role: KindRole, server: ScriptServer, request: Request
+    ) -> None:
+        raise UndecidedError(f"the last applied manifest of a {named.kind.name} is not simulated")
+
+
+def _removed_spec_fields(before: Value, after: Value, name: ObjectName) -> set[str]:
+    """Return the fields that an outline has lost. Raises UndecidedError for any other change."""
+    spec = after.get("spec") or {}
+    kept = {field: value for field, value in before["spec"].items() if field in spec}
+    if after != before | {"spec": kept}:
+        problem = f"the input lacks the last applied manifest of {name}"
+        raise UndecidedError(problem, DoubtCode.NOT_READ)
+    return set(before["spec"].keys() - kept.keys())
