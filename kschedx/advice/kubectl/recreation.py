@@ -15,7 +15,7 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.optional import KUEUE_WORKLOAD, POD_GROUP, RESOURCE_CLAIM
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.api.workloads.job import CronJob, Job
+from kschedx.model.api.workloads.job import JOB_NAME_LABELS, CronJob, Job
 from kschedx.model.api.workloads.workload import Workload, runs_on_schedule
 from kschedx.model.cluster.claims import BINDING_ANNOTATIONS, claim_name, ephemeral_claims
 from kschedx.model.cluster.mutations.mutation import without_label_keys
@@ -39,7 +39,6 @@ _COMPUTED_IN_POD: Final = {
 }
 """A merge patch that removes what the cluster or `kubectl debug` has set in a pod."""
 _UID_LABELS: Final = ("controller-uid", "batch.kubernetes.io/controller-uid")
-_NAME_LABELS: Final = ("job-name", "batch.kubernetes.io/job-name")
 _MADE_FOR_POD: Final = {RESOURCE_CLAIM: "resourceclaim", KUEUE_WORKLOAD: "workloads.kueue.x-k8s.io"}
 """The kinds of which controllers create new objects for a new pod, with kubectl's name of each."""
 _MADE_FOR_JOB: Final = {
@@ -129,7 +128,7 @@ def _without_old_selector(job: Object) -> dict[str, Any]:
     deletion as a failure.
     """
     labels = template_of(job).metadata.labels
-    other_names = [key for key in _NAME_LABELS if labels.get(key, job.name) != job.name]
+    other_names = [key for key in JOB_NAME_LABELS if labels.get(key, job.name) != job.name]
     metadata = {"labels": dict.fromkeys((*_UID_LABELS, *other_names))}
     spec = {"selector": None, "manualSelector": None, "template": {"metadata": metadata}}
     return {"metadata": metadata, "spec": spec}

@@ -12,7 +12,7 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterator
 from typing import Final
 
-from kschedx.base.record import Record
+from kschedx.base.record import Record, replace
 from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.changes.deploy.target import CHANGED, SAME, Target, template_pod
 from kschedx.changes.detection.facts import BudgetNeverAllows, BudgetOverJobs, UndrainableNode
@@ -185,7 +185,7 @@ def _budgets_over_jobs(change: ChangeResult, in_manifests: Collection[str]) -> I
     stored_jobs = {ObjectName(*(owner_of(job.metadata) or Owner.of(job))): job for job in stored}
     jobs_by_budget: dict[str, list[ObjectName]] = {}
     for name, job in (stored_jobs | new_jobs).items():
-        for key in index.covering(template_pod(job)):
+        for key in index.covering(_pod_of_job(job)):
             if name in new_jobs or key in in_manifests:
                 jobs_by_budget.setdefault(key, []).append(name)
     for key, names in sorted(jobs_by_budget.items()):
@@ -206,6 +206,13 @@ def _budgets_over_jobs(change: ChangeResult, in_manifests: Collection[str]) -> I
                 suspects=fields_at("spec.selector") if is_in_manifests else (),
                 about=f"jobs {budget.name}",
             )
+
+
+def _pod_of_job(job: Workload) -> Pod:
+    """Return a pod with the labels that a Job's pods have, for selectors to match."""
+    pod = template_pod(job)
+    labels = {**job.name_labels, **pod.labels}
+    return replace(pod, metadata=replace(pod.metadata, labels=labels))
 
 
 def _blocked_nodes(budget: _Budget, drains: _Drains) -> Iterator[RiskOrigin]:

@@ -18,6 +18,9 @@ from kschedx.model.api.workloads.workload import PodOwner, RunCounts, Workload, 
 NEXT_RUN_SUFFIX: Final = "-next-run"
 """The suffix of the name of the made-up Job that stands for a CronJob's next run."""
 
+JOB_NAME_LABELS: Final = ("job-name", "batch.kubernetes.io/job-name")
+"""The labels with the name of its Job that each pod of a Job has. All versions set the first."""
+
 
 class FailureCondition(Struct, frozen=True):
     type: str = ""
@@ -101,6 +104,10 @@ class Job(Workload, frozen=True, kw_only=True):
     def replicas(self) -> int:
         """The number of pods that the Job runs in parallel at its start."""
         return self.parallel_pods(succeeded=0)
+
+    @property
+    def name_labels(self) -> dict[str, str]:
+        return dict.fromkeys(JOB_NAME_LABELS, self.name)
 
     @property
     def has_ended(self) -> bool:

@@ -215,6 +215,11 @@ class Workload(PodOwner, frozen=True, kw_only=True):
         return self
 
     @property
+    def name_labels(self) -> dict[str, str]:
+        """The labels with the workload's name that its pods get, although no manifest has them."""
+        return {}
+
+    @property
     def members(self) -> tuple[OwnerReference, ...]:
         """The direct owners of an operator's pods, such as StatefulSets; empty for other kinds."""
         return ()
