@@ -13,13 +13,13 @@ from kschedx.advice.edits.creation import LowerSecurityLevel, UnreadFieldEdit
 from kschedx.advice.edits.edit import Edit, Wording, WorkloadT
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.base.record import replace
 from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.core import Namespace
 from kschedx.model.api.json_patch import Operation
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.pod_creation import CreationRefusal, SecurityRefusal
 from kschedx.model.snapshot.admission.admit import Admission
-from kschedx.model.snapshot.admission.pod_security import SecurityLevel, Traits, with_traits
+from kschedx.model.snapshot.admission.pod_security import Traits, with_traits
 
 
 class _RequiredField(NamedTuple):
@@ -110,11 +110,8 @@ def _edits_for_refusal(
         if refusal.traits.isdisjoint({("windows", ""), ("own-seccomp", "")}):
             missing = tuple(rule.code for rule in refusal.rules)
             yield CompleteSecurityContext(refusal.traits, missing)
-    elif level := SecurityLevel.of(workload.namespace, admission.snapshot, admission.server):
-        violates_baseline = replace(level, name="baseline").rules_violated_by(refusal.traits)
-        yield LowerSecurityLevel(
-            workload.namespace, "privileged" if violates_baseline else "baseline"
-        )
+    elif admission.snapshot.get(Namespace, workload.namespace):
+        yield LowerSecurityLevel(workload.namespace, refusal.accepting_level)
 
 
 REMEDY: Final = Remedy(against_refusal=_edits_for_refusal)

@@ -160,6 +160,8 @@ class SecurityRefusal(CreationRefusal, kw_only=True):
     """The rules of the level that the pod violates."""
     reasons: Hidden[str]
     """The violations as the API server lists them, such as "hostPort, seccompProfile"."""
+    accepting_level: Hidden[str]
+    """The strictest level that would accept the pod: "baseline" or "privileged"."""
 
 
 def creation_refusals(pod: Pod, admission: Admission, source: Object) -> Iterator[CreationRefusal]:
@@ -297,19 +299,21 @@ def _pod_security_refusals(
         # The template lacks required settings, but the new pod will probably be given them.
         rules = [rule for rule in rules if not rule.is_required]
     if rules:
-        yield _security_refusal(level, traits, rules)
+        yield security_refusal(level, traits, rules)
     elif container := container_with_net_admin(pod, snapshot):
         # The template passes, but an injected container needs the capability NET_ADMIN.
         traits |= _NET_ADMIN_TRAITS
         if rules := level.rules_violated_by(_NET_ADMIN_TRAITS):
-            refusal = _security_refusal(level, traits, rules)
+            refusal = security_refusal(level, traits, rules)
             yield replace(refusal, injected_container=container)
 
 
-def _security_refusal(
+def security_refusal(
     level: SecurityLevel, traits: Traits, rules: Sequence[SecurityRule]
 ) -> SecurityRefusal:
+    """Return the refusal of a pod with these traits, which break these rules of the level."""
     reasons = ", ".join(dict.fromkeys(rule.reason for rule in rules))
+    violates_baseline = replace(level, name="baseline").rules_violated_by(traits)
     return SecurityRefusal(
         "pod-security-violated",
         f'Pod Security at the level {level.name} objects to "{reasons}"',
@@ -318,6 +322,7 @@ def _security_refusal(
         traits=traits,
         rules=tuple(rules),
         reasons=reasons,
+        accepting_level="privileged" if violates_baseline else "baseline",
     )
 
 

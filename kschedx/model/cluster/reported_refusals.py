@@ -14,13 +14,21 @@ from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object
 from kschedx.model.api.policy import LimitRange, LimitRangeItem, ResourceQuota
 from kschedx.model.api.quantity import QuantityError, to_milli
+from kschedx.model.api.release import Release
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.events import ReportedMessage
+from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.named_objects import KINDS_BY_REFUSAL_CODE, named_object_exists
 from kschedx.model.cluster.node_kinds import is_openshift
 from kschedx.model.cluster.pod_creation import CreationRefusal
 from kschedx.model.cluster.webhooks import has_endpoint, webhooks_named
 from kschedx.model.ecosystem.event_phrases import Meaning
-from kschedx.model.snapshot.admission.pod_security import ENFORCE_LABEL
+from kschedx.model.snapshot.admission.pod_security import (
+    ENFORCE_LABEL,
+    SecurityLevel,
+    traits_of,
+    violations_in,
+)
 from kschedx.model.snapshot.snapshot import Snapshot
 
 CREATION_REFUSED: Final = "creation-refused"
@@ -164,8 +172,7 @@ def _pod_security_still_refuses(
     if not match:
         return None
     reported_level, reported_version = match.groups()
-    was_relaxed = reported_level == "restricted" and level == "baseline"
-    if was_relaxed and not re.search(_ALSO_BASELINE, report.text):
+    if level == level_that_accepts(report):
         return False
     version = labels.get(f"{ENFORCE_LABEL}-version", "latest")
     is_unchanged = reported_level == level and reported_version == version
@@ -177,6 +184,37 @@ _ALSO_BASELINE: Final = (
     r"|lifecycle host|privileged \(|procMount|seLinuxOptions|Unconfined"
 )
 """A pattern for the violations of the level restricted that baseline may forbid too."""
+
+
+def level_that_accepts(report: ReportedMessage) -> str:
+    """Return the strictest level of Pod Security that accepts the pod which a report is about."""
+    is_only_restricted = 'PodSecurity "restricted:' in report.text and not re.search(
+        _ALSO_BASELINE, report.text
+    )
+    return "baseline" if is_only_restricted else "privileged"
+
+
+def default_security_level(
+    report: ReportedMessage, workload: Workload, snapshot: Snapshot, server: Release
+) -> SecurityLevel | None:
+    """Return the level that the API server enforces in a namespace without the label for it.
+
+    That default is in no object, but a refusal of the workload's pods names it. Return None unless
+    the workload's own template has exactly the reported violations, since a webhook may add others.
+    """
+    namespace = snapshot.get(Namespace, workload.namespace)
+    if namespace is not None and ENFORCE_LABEL in namespace.labels:
+        return None
+    level = SecurityLevel.reported_in(report.text, server)
+    traits = traits_of(workload, snapshot)
+    if level is None or traits is None:
+        return None
+    reasons = dict.fromkeys(rule.reason for rule in level.rules_violated_by(traits))
+    # The details in parentheses name the containers, as in 'containers "a", "b" must set ...'.
+    lists = re.findall(r'containers? ((?:"[^"]+"(?:, )?)+)', report.text)
+    named = set(re.findall(r'"([^"]+)"', " ".join(lists)))
+    own = {container.name for container in containers_of(workload.template.spec)}
+    return level if ", ".join(reasons) == violations_in(report.text) and named <= own else None
 
 
 def _limit_range_still_refuses(

@@ -29,12 +29,18 @@ from kschedx.model.cluster.mutations.example import stored_workload
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.cluster.named_objects import KINDS_BY_REFUSAL_CODE, names_by_refusal_code
 from kschedx.model.cluster.ownership import Owner, template_of, templates_of
-from kschedx.model.cluster.pod_creation import CreationRefusal, creation_refusals, dry_run_refusal
+from kschedx.model.cluster.pod_creation import (
+    CreationRefusal,
+    creation_refusals,
+    dry_run_refusal,
+    security_refusal,
+)
 from kschedx.model.cluster.quotas import QuotaRefusal, replica_set_refusal
 from kschedx.model.cluster.replayed_refusals import replay_reproduces_refusal
 from kschedx.model.cluster.reported_refusals import (
     CREATION_REFUSED,
     WEBHOOK_FAILS,
+    default_security_level,
     refusal_in,
     refusal_still_applies,
 )
@@ -42,6 +48,7 @@ from kschedx.model.cluster.revisions import changes_since, revisions_of, templat
 from kschedx.model.cluster.workload import NO_REPLICA_SET, has_failure_on_record, workload_state
 from kschedx.model.cluster.workload_progress import has_unseen_change
 from kschedx.model.snapshot.admission.admit import Admission
+from kschedx.model.snapshot.admission.pod_security import traits_of
 from kschedx.model.snapshot.admission.unread_fields import REAL_POD_ANNOTATION
 from kschedx.model.snapshot.events import workloads_lacking_pods
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
@@ -157,6 +164,13 @@ class Refusals:
         )
         # The usage of a quota changes with each pod, and what a webhook adds to them is unknown.
         is_certain = bool(still_holds) and has_same_template and refusal.code != "quota-exceeded"
+        level = default_security_level(report, stored, now, self._server)
+        if level is not None and (traits := traits_of(source, now)) is not None:
+            # The report shows the level, so any other template can be tested against it.
+            rules = level.rules_violated_by(traits)
+            if not rules:
+                return None
+            refusal = replace(security_refusal(level, traits, rules), report=report)
         return replace(refusal, is_certain=is_certain)
 
     def _template_differs(self, stored: Workload, source: Object, *, is_revision: bool) -> bool:

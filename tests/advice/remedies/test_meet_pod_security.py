@@ -1,6 +1,8 @@
 """A template gets the fields that Pod Security requires, or the level is lowered."""
 
-from tests.advice.cards import in_why_and_try, of_new_workload
+import pytest
+
+from tests.advice.cards import in_why_and_try, of_new_workload, why
 from tests.replay.simulate.clusters import deployment, node
 
 
@@ -26,3 +28,42 @@ def test_level_is_lowered_for_a_pod_that_no_added_field_gets_admitted(command):
 
     assert "enforce=privileged" in card.fix("lower-security-level").text
     assert "complete-security-context" not in card.mentioned
+
+
+def with_report(violations, level="restricted", **spec):
+    """Return the card for a Deployment that the API server's default level refuses."""
+    namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "default"}}
+    web, replica_set, _ = deployment("web", "1", "", **spec)
+    message = f'pods "web-x" is forbidden: violates PodSecurity "{level}:latest": {violations}'
+    failure = {"type": "ReplicaFailure", "status": "True", "reason": "FailedCreate"}
+    web["status"] = replica_set["status"] = {"conditions": [failure | {"message": message}]}
+    return why([node("n1"), namespace, web, replica_set])
+
+
+def lacking_fields(container):
+    return (
+        f'allowPrivilegeEscalation != false (container "{container}" must set it), '
+        "unrestricted capabilities, runAsNonRoot != true, seccompProfile"
+    )
+
+
+def test_level_that_only_a_report_names_is_met():
+    assert with_report(lacking_fields("c")).fix("complete-security-context").is_complete
+
+
+def test_level_that_only_a_report_names_is_lowered():
+    fix = with_report("host namespaces", "baseline", hostPID=True).fix("lower-security-level")
+
+    assert fix.is_complete
+    assert "enforce=privileged" in fix.text
+
+
+@pytest.mark.parametrize(
+    ("violations", "level"),
+    [(lacking_fields("sidecar"), "baseline"), (f"hostPort, {lacking_fields('c')}", "privileged")],
+)
+def test_template_is_not_promised_to_pass_if_the_report_is_about_more(violations, level):
+    card = with_report(violations)
+
+    assert card.mentioned == {"manual-step"}
+    assert f"enforce={level}" in card.shown[1].text

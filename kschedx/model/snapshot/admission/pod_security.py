@@ -226,6 +226,12 @@ class SecurityLevel(Record):
         wanted_minor = int(pinned[1]) if pinned else _END
         return cls(labels[ENFORCE_LABEL], min(wanted_minor, server.minor))
 
+    @classmethod
+    def reported_in(cls, message: str, server: Release) -> Self | None:
+        """Return the level that an error of Pod Security admission names; None if it names none."""
+        match = re.search(r'PodSecurity "(baseline|restricted):(?:v1\.(\d{1,9})|latest)"', message)
+        return cls(match[1], min(int(match[2] or _END), server.minor)) if match else None
+
     def rules_violated_by(self, traits: Traits) -> list[SecurityRule]:
         """Return the rules of this level that a pod with these traits breaks."""
         codes = {code for code, _ in traits}

@@ -12,6 +12,7 @@ from collections.abc import Iterable, Iterator
 from functools import partial
 from typing import ClassVar, Final
 
+from kschedx.advice.edits.creation import LowerSecurityLevel
 from kschedx.advice.edits.manual import ManualStep, no_fix_step
 from kschedx.advice.kubectl import checks
 from kschedx.advice.kubectl.checks import Check
@@ -24,7 +25,7 @@ from kschedx.advice.remedies.raise_quota import raise_quota
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
-from kschedx.base.words import join_few_names, noun_and_names
+from kschedx.base.words import capitalized, join_few_names, noun_and_names
 from kschedx.diagnosis.explain.diagnoses.workloads.denials import (
     Denied,
     PolicyDenies,
@@ -49,7 +50,6 @@ from kschedx.diagnosis.explain.diagnoses.workloads.refusals import (
     ResourcesRefused,
     RuntimeClassMissing,
     ServiceAccountMissing,
-    enforced_level,
     quota_requires_amounts,
     recorded_refusal,
 )
@@ -71,12 +71,12 @@ from kschedx.model.cluster.pod_creation import (
 from kschedx.model.cluster.printed_commands import join_commands, kubectl, replace_command
 from kschedx.model.cluster.quotas import REPLICA_SETS, QuotaRefusal, counted_resource
 from kschedx.model.cluster.references import ObjectIdentity
+from kschedx.model.cluster.reported_refusals import level_that_accepts
 from kschedx.model.cluster.retries import names_to_retry, retry_command
 from kschedx.model.ecosystem.event_phrases import Meaning
 from kschedx.model.ecosystem.injectors import INJECTOR_OF, REQUESTS, amount_annotation
 from kschedx.model.ecosystem.quota_figures import ExceededLimit, exceeded_limits
 from kschedx.model.snapshot.admission.admit import Admission
-from kschedx.model.snapshot.admission.pod_security import ENFORCE_LABEL
 
 unblocking_step: Final = partial(ManualStep, result="the controller can create the pods")
 """Makes a `ManualStep` whose result is that the pods are no longer refused."""
@@ -200,10 +200,15 @@ def pod_security_violated_steps(
     namespace = evidence.pod.namespace
     step = injected_container_step(not_created_cause(evidence, diagnosis.code), evidence)
     if step is None:
+        subject = subject_of(evidence)
+        is_daemon = isinstance(subject.item, Workload) and subject.item.one_per_node
         step = unblocking_step(
-            _pod_security_action(diagnosis, evidence), remedy=RemedyKind.CORRECT_VALUE
+            _pod_security_action(diagnosis, evidence),
+            remedy=RemedyKind.CORRECT_VALUE,
+            # An agent that has never run here, such as a CSI driver, needs its access to the node.
+            is_guess=is_daemon and not subject.pods,
         )
-    if recorded_refusal(evidence):
+    if recorded := recorded_refusal(evidence):
         selector = "--field-selector=reason=FailedCreate"
         look_for = "the value that each field must have"
         check = checks.get("events", "-n", namespace, selector, look_for=look_for)
@@ -211,15 +216,18 @@ def pod_security_violated_steps(
         check = spec_field_check(evidence, "containers[*].securityContext", "those fields")
     yield step.with_check(check)
 
-    level = enforced_level(evidence)
-    old_labels = {ENFORCE_LABEL: level} if level else {}
-    new_labels = {ENFORCE_LABEL: "LOWER_LEVEL"}
+    refusal = diagnosis.refusal(evidence)
+    if isinstance(refusal, SecurityRefusal):
+        lowering = LowerSecurityLevel(namespace, refusal.accepting_level)
+    elif recorded:
+        lowering = LowerSecurityLevel(namespace, level_that_accepts(recorded))
+    else:
+        return
     yield unblocking_step(
-        f"Lower the level in the label {ENFORCE_LABEL} of namespace {namespace}, "
-        "if the pods need their privileges",
-        (Row(Label.HARM, "allows these privileges to all pods of the namespace"),),
-        remedy=RemedyKind.RELAX_RULE,
-        diff=diff_of(f"Namespace {namespace}", old_labels, new_labels, "metadata.labels"),
+        capitalized(f"{lowering.message}, {lowering.proviso}"),
+        (Row(Label.HARM, lowering.drawback),),
+        command=lowering.step(evidence.pod, evidence.cluster).command,
+        remedy=lowering.remedy,
     )
 
 
