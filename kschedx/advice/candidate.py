@@ -11,6 +11,7 @@ from typing import Self
 from kschedx.advice.edits.deletions import DeleteBarePod, RecreatePods
 from kschedx.advice.edits.edit import Edit, PodEdit, Step, Wording
 from kschedx.advice.edits.manual import LOSES_DATA, ManualStep, waiting_step
+from kschedx.advice.edits.nodes import TaintOutOfService
 from kschedx.advice.fix_facts import FixFacts
 from kschedx.base.record import replace
 from kschedx.model.api.json_patch import apply_patch
@@ -88,6 +89,8 @@ def steps_for_edits(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> tu
         if isinstance(edit, DeleteBarePod):
             until = f"until {edit.approver} has agreed"
             steps.insert(0, waiting_step(f"wait {until}", until))
+        elif isinstance(edit, TaintOutOfService):
+            steps.insert(0, waiting_step(f"wait {edit.until}", edit.until))
     return tuple(steps)
 
 

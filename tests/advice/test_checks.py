@@ -27,7 +27,6 @@ def fixes_of(name, *options):
             "+ sidecar.istio.io/proxyCPU: 1400m",
         ),  # 1500m free, 100m for the app
         ("incidents/rollout-paused", '- cpu: "6" + cpu: "4"'),
-        ("reports/daemon-set-selector-in-wrong-case", "+ kubernetes.io/os: linux"),
         ("kueue/gated-pods-of-a-deployment", "+ kueue.x-k8s.io/queue-name: spare"),
         ("kueue/07-no-suitable-flavor", '+ - {key: spot, value: "true", effect: NoSchedule}'),
         ("cases/n03-greater-than-a-fraction", '- values: ["8.5"] + values: [INTEGER]'),
@@ -60,7 +59,7 @@ def test_fix_without_a_command_shows_its_edit(name, lines):
         ),
         ("ebs-volume-on-fargate", 2, ["aws eks create-nodegroup"]),
         ("ebs-driver-not-installed", 1, ["aws eks create-addon"]),
-        ("anti-affinity-on-minikube", 1, ["minikube node add"] * 2),
+        ("anti-affinity-on-minikube", 2, ["minikube node add"] * 2),
         (
             "argo-rollout-deadlock",
             2,

@@ -34,8 +34,6 @@ KNOWN_FAULTS = {
     "cases/p01-host-port-and-a-dead-node": "before: open-node",
     "reports/pending-pod-of-old-revision": "before: new-pool",
     "idle-neighbour.surging-daemonset": "after: priority",
-    "lost-toleration.daemonset": "after: correct-value; before: rollback",
-    "lost-toleration.surging-daemonset": "after: correct-value; before: rollback",
     "missing-claim.recreate": "after: create-missing",
     "missing-key.cronjob": "after: create-missing; before: correct-value",
     "missing-key.daemonset": "before: correct-value",
@@ -52,8 +50,6 @@ KNOWN_FAULTS = {
     "pod-security.statefulset": "after: relax-rule",
     "pod-security.surging-daemonset": "after: relax-rule",
     "selector-typo.cronjob": "after: relax-rule",
-    "selector-typo.daemonset": "after: correct-value, open-node; before: rollback",
-    "selector-typo.surging-daemonset": "after: correct-value, open-node; before: rollback",
 }
 """The cases whose cards differ in a way that the design does not call for.
 

@@ -30,7 +30,7 @@ from kschedx.base.record import Record, replace
 from kschedx.base.similar import likely_intended_name
 from kschedx.base.words import inflect, join_few_names, noun_and_names
 from kschedx.diagnosis.explain.forecasts.deletions import volumes_deleted_with, with_empty_claims
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.rows.row import Label, Row, assumption_row
 from kschedx.model.api.json_patch import Operation, apply_patch, escape_key
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Pod
@@ -67,7 +67,7 @@ from kschedx.model.cluster.printed_commands import (
     replace_command,
 )
 from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.cluster.storage_classes import classes_by_use, disabled_default_class
+from kschedx.model.cluster.storage_classes import classes_by_use, disabled_default_class, driver_of
 from kschedx.model.cluster.unused_claims import is_volume_unused
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.snapshot import key_of
@@ -111,7 +111,7 @@ class MovePodsWithoutClaims(DeletePods):
         return DeletePods.apply_to_cluster(self, with_empty_claims(self.claims, cluster))
 
 
-def _late_binding_version(name: str, cluster: ClusterView) -> list[StorageClass]:
+def late_binding_version(name: str, cluster: ClusterView) -> list[StorageClass]:
     """Return a list with a version of the StorageClass that has WaitForFirstConsumer.
 
     The list is empty if the class has that mode already, or does not exist. A simulation needs
@@ -121,6 +121,15 @@ def _late_binding_version(name: str, cluster: ClusterView) -> list[StorageClass]
     if storage_class is None or storage_class.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER:
         return []
     return [replace(storage_class, volume_binding_mode=WAIT_FOR_FIRST_CONSUMER)]
+
+
+def provisioning_rows(name: str, cluster: ClusterView) -> Iterator[Row]:
+    """Yield the assumption that the StorageClass `name` creates a volume for a claim."""
+    if storage_class := cluster.snapshot.get(StorageClass, name):
+        # With Immediate binding, the provisioner does not know which nodes suit the pod.
+        place = " where the pod can run" if late_binding_version(name, cluster) else ""
+        driver = driver_of(storage_class, cluster.snapshot)
+        yield assumption_row(f"{driver} makes the volume{place}")
 
 
 def _class_patch(workload: Workload, index: int, name: str) -> tuple[Operation, ...]:
@@ -220,7 +229,7 @@ class RecreateClaim(Edit):
 
     def describe(self, wording: Wording) -> str:
         class_phrase = f"StorageClass {self.storage_class}"
-        if _late_binding_version(self.storage_class, wording.cluster):
+        if late_binding_version(self.storage_class, wording.cluster):
             class_phrase = f"a copy of {class_phrase} that has WaitForFirstConsumer"
         return f"recreate claim {wording.name(self.claim)} with {class_phrase}"
 
@@ -244,7 +253,7 @@ class RecreateClaim(Edit):
         cluster = cluster.without_objects(
             PersistentVolume, [self.volume] if self.deletes_volume else []
         )
-        return cluster.with_objects([*_late_binding_version(self.storage_class, cluster), new])
+        return cluster.with_objects([*late_binding_version(self.storage_class, cluster), new])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         # No printed command may delete data, and another pod may have written to a shared claim.
@@ -254,7 +263,7 @@ class RecreateClaim(Edit):
             return Step(self.code, self.message)
         class_name = self.storage_class
         create_class = ""
-        if _late_binding_version(class_name, cluster):
+        if late_binding_version(class_name, cluster):
             class_name = f"{class_name}-late"
             late_binding = {"volumeBindingMode": WAIT_FOR_FIRST_CONSUMER}
             create_class = copy_class_command(self.storage_class, class_name, late_binding)
@@ -411,7 +420,7 @@ class ProvideClaim(KeyedEdit):
             existing.get(key) or self._assumed_claim() for key in (self.claim, *self.other_claims)
         )
         changed = (with_storage_class(claim, self.storage_class) for claim in claims)
-        return cluster.with_objects([*_late_binding_version(self.storage_class, cluster), *changed])
+        return cluster.with_objects([*late_binding_version(self.storage_class, cluster), *changed])
 
     def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
         """Give the class to the claim template too, from which later replicas get their claims."""
@@ -425,6 +434,8 @@ class ProvideClaim(KeyedEdit):
 
     def rows(self, wording: Wording) -> Iterator[Row]:
         yield from super().rows(wording)
+        if not self.volume:
+            yield from provisioning_rows(self.storage_class, wording.cluster)
         if self.former_class is None:
             yield Row(Label.NOTE, "replace SIZE with what the app needs, such as 10Gi")
 

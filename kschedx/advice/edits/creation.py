@@ -109,6 +109,35 @@ class LowerSecurityLevel(Edit):
         return Step(self.code, self.message, command=command)
 
 
+class ClearNamespaceSelector(Edit):
+    """An edit that empties the annotation by which a namespace adds a nodeSelector to new pods."""
+
+    code: ClassVar[str] = "clear-namespace-selector"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
+    cost: ClassVar[Cost] = Cost.RULE_LOOSENED
+    namespace: str
+    annotation: str
+
+    @property
+    def message(self) -> str:
+        return f"empty the annotation {self.annotation} of namespace {self.namespace}"
+
+    @property
+    def command(self) -> str:
+        value = f"{self.annotation}="
+        return kubectl("annotate", "namespace", self.namespace, value, "--overwrite")
+
+    def can_be_made_in(self, cluster: ClusterView) -> bool:
+        return self.namespace in cluster.snapshot.all(Namespace)
+
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
+        item = cluster.snapshot.all(Namespace)[self.namespace]
+        return cluster.with_objects([with_annotation(item, self.annotation, "")])
+
+    def step(self, pod: Pod, cluster: ClusterView) -> Step:
+        return Step(self.code, self.message, command=self.command)
+
+
 class SetResources(PodEdit):
     """An edit that sets the requests or the limits of containers for one resource."""
 

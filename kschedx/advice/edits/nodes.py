@@ -17,6 +17,7 @@ from kschedx.advice.edits.edit import (
     Step,
     Wording,
 )
+from kschedx.advice.kubectl.checks import Check
 from kschedx.advice.kubectl.diffs import diff_of
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
@@ -26,14 +27,17 @@ from kschedx.model.api.label_syntax import is_valid_label
 from kschedx.model.api.node import Node, Taint
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import PODS, format_exact
+from kschedx.model.api.storage import VolumeAttachment
 from kschedx.model.cluster.new_nodes import is_per_node_label
 from kschedx.model.cluster.node_kinds import is_dedicated_control_plane
+from kschedx.model.cluster.placement import is_tolerated
 from kschedx.model.cluster.printed_commands import join_commands, kubectl
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.node_kinds import MADE_BY_PROVIDER
 from kschedx.model.ecosystem.storage_drivers import PER_NODE_SUFFIXES
 from kschedx.model.ecosystem.taints import CONTROL_PLANE
+from kschedx.replay.simulate.taint_eviction import OUT_OF_SERVICE
 
 _MAX_NAMED_NODES: Final = 3
 """With more nodes, a message gives their number and a command selects them by label."""
@@ -131,6 +135,83 @@ class RemoveTaint(NodeEdit):
 
     def command(self) -> str:
         return kubectl("taint", "nodes", self.node, f"{self.taint}-")
+
+
+class RemoveStartupTaint(Edit):
+    """An edit that removes a startup taint whose agent is gone, from all nodes that have it."""
+
+    code: ClassVar[str] = RemoveTaint.code
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.OPEN_NODE
+    approver: ClassVar[str] = NODE_OWNER
+    is_approver_obvious: ClassVar[bool] = True
+    cost: ClassVar[Cost] = Cost.NODE_CHANGED
+    key: str
+    nodes: tuple[str, ...]
+
+    @property
+    def message(self) -> str:
+        return f"remove taint {self.key} from {join_few_names(self.nodes)}"
+
+    @property
+    def command(self) -> str:
+        return kubectl("taint", "nodes", *self.nodes, f"{self.key}-")
+
+    def can_be_made_in(self, cluster: ClusterView) -> bool:
+        return all(name in cluster.nodes for name in self.nodes)
+
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
+        nodes = []
+        for name in self.nodes:
+            node = cluster.nodes[name].node
+            taints = tuple(taint for taint in node.spec.taints if taint.key != self.key)
+            nodes.append(replace(node, spec=replace(node.spec, taints=taints)))
+        return cluster.with_objects(nodes)
+
+    def step(self, pod: Pod, cluster: ClusterView) -> Step:
+        return Step(self.code, self.message, command=self.command)
+
+
+class TaintOutOfService(NodeEdit):
+    """An edit that declares a dead node to be shut down, which frees its pods and their volumes."""
+
+    code: ClassVar[str] = "taint-out-of-service"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM
+    is_approver_obvious: ClassVar[bool] = True
+    check: Check
+    """What to look at before the node is tainted."""
+
+    @property
+    def message(self) -> str:
+        return f"taint {self.node} as out of service"
+
+    @property
+    def until(self) -> str:
+        """What must be so before the command is safe."""
+        return f"until the machine of {self.node} is powered off"
+
+    def apply_to_node(self, node: Node) -> Node:
+        taints = dict.fromkeys((*node.spec.taints, OUT_OF_SERVICE))
+        return replace(node, spec=replace(node.spec, taints=tuple(taints)))
+
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
+        # The pod garbage collector removes the pods by force, and their volumes are detached.
+        removed_pods = [
+            view.key
+            for view in cluster.nodes[self.node].pods
+            if view.terminating or not is_tolerated(OUT_OF_SERVICE, view.pod.spec.tolerations)
+        ]
+        attachments = cluster.snapshot.all(VolumeAttachment)
+        detached = [key for key, item in attachments.items() if item.spec.node_name == self.node]
+        cluster = super().apply_to_cluster(cluster).without_objects(Pod, removed_pods)
+        return cluster.without_objects(VolumeAttachment, detached)
+
+    def command(self) -> str:
+        return kubectl("taint", "nodes", self.node, str(OUT_OF_SERVICE))
+
+    def step(self, pod: Pod, cluster: ClusterView) -> Step:
+        confirm, look_for = self.check.command, self.check.look_for
+        step = super().step(pod, cluster)
+        return replace(step, confirm=confirm, look_for=look_for, is_check_first=True)
 
 
 class LabelNode(NodeEdit):

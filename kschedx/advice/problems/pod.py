@@ -46,7 +46,7 @@ from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.investigation import Investigation, investigate
 from kschedx.diagnosis.explain.situation import LACKS_A_NODE
 from kschedx.diagnosis.rows.evictions import eviction_rows
-from kschedx.diagnosis.rows.row import Row
+from kschedx.diagnosis.rows.row import Row, assumption_row
 from kschedx.model.cluster.ownership import job_of_pod
 from kschedx.model.cluster.use import MEASURED_RESOURCES
 from kschedx.replay.engine.scheduler import Scheduler
@@ -219,8 +219,21 @@ class PodProblem(EditProblem):
         harmless = [fix for fix in candidates if not fix.harm]
         if best := min(harmless, key=lambda fix: sort_key(fix, problem.facts), default=None):
             if not best.manual_step:
-                best = replace(best, steps=(), may_fall_short=True)
+                best = replace(self._tested_after_repair(best), steps=(), may_fall_short=True)
             yield replace(best, is_for_second_cause=True)
+
+    def _tested_after_repair(self, fix: Candidate) -> Candidate:
+        """Return a fix for the second cause with its outcome on the repaired nodes.
+
+        It stays untested if the repair is not one of nodes alone.
+        """
+        second = self.investigation.second_cause
+        if self.outcomes is None or second is None or second.evidence.pod != self.evidence.pod:
+            return fix
+        outcomes = OutcomeSimulator(self.outcomes.control_plane, second.evidence.cluster)
+        tested = outcomes.tested(fix, self.evidence.pod)
+        assumption = assumption_row("the fix above has worked")
+        return tested.with_rows(assumption) if tested.outcome else fix
 
     def _usage_check_rows(self, fix: Candidate) -> Iterator[Row]:
         """Yield rows with the `kubectl top` command that shows whether a lower request will do.

@@ -15,12 +15,14 @@ from kschedx.advice.pipeline import AdviceProblem
 from kschedx.advice.prices import with_price_and_context
 from kschedx.advice.remedies.diagnosis_steps.proposals import Proposals
 from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import save_objects_step
+from kschedx.advice.remedies.diagnosis_steps.simulated import simulated_step
 from kschedx.advice.repetition import Repetition
 from kschedx.advice.trials.facts import ProblemFacts, is_in_rollout
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.review import Review
 from kschedx.advice.wording.fixes import describe_candidate, wording_for
 from kschedx.base.record import cached_property, replace
+from kschedx.diagnosis.explain.diagnoses.workloads.dead_nodes import HeldByDeadNode
 from kschedx.diagnosis.explain.diagnoses.workloads.refusals import Refused
 from kschedx.diagnosis.explain.diagnoses.workloads.states import (
     PodsNotReady,
@@ -30,6 +32,7 @@ from kschedx.diagnosis.explain.diagnoses.workloads.states import (
 )
 from kschedx.diagnosis.explain.investigation import Investigation
 from kschedx.model.api.meta import Object
+from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.job import CronJob, Job
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
@@ -44,6 +47,7 @@ from kschedx.model.cluster.workload_progress import outdated_pod_keys, started_u
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.control_plane import ControlPlane
+from kschedx.replay.simulate.controllers.templates import pod_from_template
 
 
 class WorkloadProblem(AdviceProblem):
@@ -115,9 +119,11 @@ class WorkloadProblem(AdviceProblem):
             wording = solver.wording(new=False)
             candidates = [with_price_and_context(fix, wording) for fix in solved]
             may_roll_back = isinstance(diagnosis, Refused)
-        elif isinstance(diagnosis, SelectsNoNode):
-            candidates = manual
+        elif isinstance(diagnosis, SelectsNoNode) and isinstance(workload, Workload):
+            candidates = self._simulated(manual, _new_pod_of(workload))
             may_roll_back = True
+        elif isinstance(diagnosis, HeldByDeadNode):
+            return self._simulated(manual, evidence.snapshot.all(Pod)[diagnosis.pods[0]])
         else:
             return manual
 
@@ -129,6 +135,14 @@ class WorkloadProblem(AdviceProblem):
         # The examined rollback replaces any that the diagnosis has suggested.
         others = [fix for fix in candidates if UndoRollout not in map(type, fix.all_edits)]
         return [*others, rollback]
+
+    def _simulated(self, manual: list[Candidate], pod: Pod) -> list[Candidate]:
+        """Return the manual steps, those with edits simulated for the workload of `pod`."""
+        cluster = self.investigation.evidence.cluster
+        outcomes = OutcomeSimulator(self._plane, cluster)
+        candidates = (simulated_step(fix, pod, outcomes) for fix in manual)
+        wording = wording_for(pod, cluster)
+        return [with_price_and_context(fix, wording) if fix.replayed else fix for fix in candidates]
 
     def _with_patch(self, candidate: Candidate) -> Candidate:
         """Add a patch command to a manual step that corrects a value or changes the strategy.
@@ -152,7 +166,6 @@ class WorkloadProblem(AdviceProblem):
         The API server must accept the old pods, and the simulated rollback must complete.
         """
         from kschedx.advice.remedies.roll_back import rollback_fix
-        from kschedx.replay.simulate.controllers.templates import pod_from_template
 
         cluster = self.investigation.evidence.cluster
         pods = subject_of(self.investigation.evidence).pods
@@ -167,7 +180,10 @@ class WorkloadProblem(AdviceProblem):
         refusals = list(
             self._plane.refusals.for_pod(old_pod, previous, Owner.of(workload), admission)
         )
-        if any(refusal.is_certain for refusal in refusals):
+        # A quota with a wrong count refuses the pods of any revision.
+        causes = subject_of(self.investigation.evidence).state.not_created
+        is_miscounted = any(isinstance(c, QuotaRefusal) and c.is_miscounted for c in causes)
+        if is_miscounted or any(refusal.is_certain for refusal in refusals):
             return None
         # A simulation would prove nothing if a refusal that the cluster has reported may apply to
         # the old pods too, or if the revisions differ only in fields that are not simulated.
@@ -176,10 +192,16 @@ class WorkloadProblem(AdviceProblem):
                 candidate.repairs_cause for candidate in manual if undo in candidate.all_edits
             )
             return Candidate.of_manual_step(undo.as_manual_step(is_cause=is_cause))
-        new_pod = pod_from_template(workload.template, workload, workload.name, {}, "")
-        pod = next(iter(started_unready_pods(pods)), new_pod)
+        pod = next(iter(started_unready_pods(pods)), _new_pod_of(workload))
         fix = rollback_fix(undo, pod, workload, OutcomeSimulator(self._plane, cluster))
-        return fix and with_price_and_context(fix, wording_for(pod, cluster))
+        # The earlier revision of a DaemonSet may select no node either.
+        if fix is None or (fix.outcome and not fix.outcome.wanted):
+            return None
+        return with_price_and_context(fix, wording_for(pod, cluster))
+
+
+def _new_pod_of(workload: Workload) -> Pod:
+    return pod_from_template(workload.template, workload, workload.name, {}, "")
 
 
 def _job_if_cron_job(item: Object, snapshot: Snapshot) -> Object:

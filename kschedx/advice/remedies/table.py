@@ -28,6 +28,7 @@ REMEDIES: Final = (
     RemedyEntry("repair_failed_nodes", only_for_risks=True),
     RemedyEntry("keep_pod_ready", only_for_risks=True),
     RemedyEntry("keep_replicas", only_for_risks=True),
+    RemedyEntry("reach_daemon_nodes", only_for_risks=True),
     RemedyEntry("drains.remedy", only_for_risks=True),
     RemedyEntry("diagnosis_steps.remedy"),
     RemedyEntry("recreate_pods"),
@@ -68,6 +69,7 @@ REMEDIES: Final = (
     RemedyEntry("try_one_pod_first", only_for_risks=True),
     RemedyEntry("scale_down_neighbour"),
     RemedyEntry("diagnosis_steps.last_resort"),
+    RemedyEntry("diagnosis_steps.simulated"),
 )
 
 

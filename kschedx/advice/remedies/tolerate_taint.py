@@ -40,16 +40,24 @@ def _tolerate_taint(cause: UntoleratedTaint, _: PodAndRejectingNode) -> Iterator
 
 
 def _tolerate_new_taints(goal: Goal) -> Iterator[Edits]:
-    """Yield the tolerations with which a workload stays on the nodes that the change taints."""
+    """Yield the tolerations with which a workload stays on its nodes.
+
+    Either the change taints those nodes, or it removes a toleration from the workload.
+    """
     world = goal.run.world
-    if not isinstance(goal.workload_after(), Rollable):
+    workload = goal.workload_after()
+    if not isinstance(workload, Rollable):
         return
+    earlier = (goal.workload_before() or workload).template.spec.tolerations
+    removed = set(earlier).difference(workload.template.spec.tolerations)
     taints: list[Taint] = []
     # These are the pods before the change, and their nodes after it.
     for live in active_pods_of(goal.owner, world.initial.store):
         node = world.snapshot.get(Node, live.node)
         if node is not None:
-            taints += untolerated_taints(permanent_taints(node), live.pod.spec.tolerations)
+            kept = [each for each in live.pod.spec.tolerations if each not in removed]
+            tolerations = *kept, *workload.template.spec.tolerations
+            taints += untolerated_taints(permanent_taints(node), tolerations)
     yield tuple(AddToleration(taint) for taint in dict.fromkeys(taints))
 
 

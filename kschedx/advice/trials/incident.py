@@ -137,12 +137,15 @@ def add_to_fixes(candidate: Candidate, fixes: list[Candidate]) -> None:
     """
     for index, fix in enumerate(fixes):
         step = fix.manual_step
-        if step is not None and not candidate.harm and candidate.edits[:1] == step.edits:
+        if step is None or not step.edits or candidate.harm:
+            continue
+        if candidate.edits[: len(step.edits)] == step.edits:
             fixes[index] = replace(
                 candidate,
                 source_step=step,
                 stated_kind=step.remedy,
                 repairs_cause=fix.repairs_cause,
+                is_for_second_cause=fix.is_for_second_cause,
             )
             return
     fixes.append(candidate)

@@ -124,6 +124,11 @@ def not_simulated_row(text: str = "") -> Row:
     return Row(Label.RESULT, f"{text} (not simulated)" if text else "not simulated")
 
 
+def assumption_row(clause: str) -> Row:
+    """Return the row on what a fix needs from outside the simulation, such as from a driver."""
+    return Row(Label.UNSURE, f"assumes that {clause}")
+
+
 def in_label_order(rows: Iterable[Row]) -> tuple[Row, ...]:
     """Return the rows without repetitions, in the order of their labels."""
     labels = list(Label)

@@ -1,10 +1,12 @@
-"""The steps that a diagnosis calls for, which no simulation can test."""
+"""The steps that a diagnosis calls for. Those that are edits of the cluster are simulated."""
 
 import pytest
 
-from tests.advice.cards import in_why_and_try, of_new_workload, why
+from kschedx.model.cluster.placement import HOSTNAME
+from tests.advice.cards import Card, in_why_and_try, of_new_workload, why
 from tests.advice.objects import with_container
-from tests.replay.simulate.clusters import deployment, node
+from tests.questions import answer_to
+from tests.replay.simulate.clusters import deployment, node, stateful_set
 
 
 def with_gpu(count):
@@ -59,3 +61,70 @@ def test_taint_in_the_autoscalers_event_is_no_mistake_if_the_pods_own_nodes_are_
 
     (toleration,) = (fix for fix in card.fixes if fix.action.startswith("Add a toleration"))
     assert toleration.rule == "reserved-nodes"
+
+
+def card_of(report):
+    return Card.of(answer_to(f"reports/{report}", "-o", "json").out)
+
+
+@pytest.mark.parametrize(
+    ("report", "codes", "words"),
+    [
+        ("no-default-class-for-tenant", "mark-default-class", "directpv-min-io makes the volume"),
+        ("taint-left-by-uninstalled-cilium", "remove-taint", "the pod is scheduled"),
+        ("project-selector-on-daemon-set", "clear-namespace-selector+recreate-pods", "infra-1"),
+        ("taint-keeps-device-plugin-out", "correct-taint", "assumes that then the node offers"),
+        ("device-plugin-crashes-and-taint", "add-toleration", "assumes that the fix above"),
+        ("dead-node-holds-replica", "manual-step+taint-out-of-service", "alone is not enough"),
+    ],
+)
+def test_step_that_edits_the_cluster_is_simulated(report, codes, words):
+    text = card_of(report).fix(codes).text
+
+    assert "(simulated)" in text
+    assert words in text
+
+
+def test_agent_that_has_to_remove_a_startup_taint_tolerates_it():
+    taint = {"key": "node.cloudprovider.kubernetes.io/uninitialized", "effect": "NoSchedule"}
+    host = node("n1") | {"spec": {"taints": [taint]}}
+    name = "cloud-controller-manager"
+
+    card = why([host, *deployment(name, "1", "")], f"deploy/{name}")
+
+    assert [(fix.codes, fix.is_complete) for fix in card.shown] == [("add-toleration", True)]
+
+
+def test_missing_class_is_copied_and_the_next_obstacle_is_removed_too():
+    storage_class = {
+        "apiVersion": "storage.k8s.io/v1",
+        "kind": "StorageClass",
+        "metadata": {"name": "gp3"},
+        "provisioner": "disks.example.com",
+    }
+    claim = {
+        "apiVersion": "v1",
+        "kind": "PersistentVolumeClaim",
+        "metadata": {"name": "data", "namespace": "default"},
+        "spec": {"storageClassName": "fast", "resources": {"requests": {"storage": "1Gi"}}},
+        "status": {"phase": "Pending"},
+    }
+    volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]
+    web = deployment("web", "4500m", "", volumes=volumes)
+
+    fix = why([node("n1"), storage_class, claim, *web]).fix("copy-storage-class+lower-request")
+
+    assert fix.is_complete
+    assert "assumes that disks.example.com makes the volume where the pod can run" in fix.text
+
+
+def test_preferred_anti_affinity_says_that_the_only_running_replica_goes_down():
+    term = {"labelSelector": {"matchLabels": {"app": "db"}}, "topologyKey": HOSTNAME}
+    affinity = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
+    parallel = {"podManagementPolicy": "Parallel"}
+    db = stateful_set("db", "1", "n1", "", workload_spec=parallel, affinity=affinity)
+
+    fix = why([node("n1"), *db], "sts/db").fix("prefer-anti-affinity+recreate-pods")
+
+    assert fix.is_complete
+    assert "db is down" in fix.text

@@ -9,12 +9,12 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from kschedx.advice.edits.edit import NODE_OWNER, Edit, Wording
+from kschedx.advice.edits.edit import Edit, Wording
 from kschedx.advice.edits.manual import ManualStep, no_fix_step, reading_step
+from kschedx.advice.edits.nodes import TaintOutOfService
 from kschedx.advice.kubectl import checks
 from kschedx.advice.kubectl.admission import pod_refusal
 from kschedx.advice.kubectl.checks import Check
-from kschedx.advice.kubectl.diffs import diff_of
 from kschedx.advice.kubectl.recreation import recreate_command
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.recreation import is_new_object_refused
@@ -30,10 +30,7 @@ from kschedx.diagnosis.explain.reported.recorded import quoted_reason
 from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.quantity import PODS
-from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.events import latest_event
-from kschedx.model.cluster.names import object_name
-from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.operators import operator_of_pod
 from kschedx.model.cluster.ownership import workload_kind
 from kschedx.model.cluster.printed_commands import (
@@ -44,7 +41,6 @@ from kschedx.model.cluster.printed_commands import (
 )
 
 ASK_PROVIDER: Final = Row(Label.ASK, "the provider, on a managed cluster")
-_OUT_OF_SERVICE: Final = "node.kubernetes.io/out-of-service"
 
 
 _NEEDS_NO_STEP: Final = (
@@ -140,45 +136,6 @@ def edit_step(
     )
 
 
-def steps_to_run_daemon_on_node(
-    action: str, workload: Workload, node: NodeView, result: str = "", proviso: str = ""
-) -> Iterator[ManualStep]:
-    """Yield the advice that lets a DaemonSet run on a node which it excludes.
-
-    If its nodeSelector excludes the node, the steps correct the selector or label the node.
-    Otherwise there is one step, with the instruction `action`. `proviso` ends every instruction.
-    """
-    step = ManualStep(f"{action}{proviso}", result=result, remedy=RemedyKind.CORRECT_VALUE)
-    for key, selected_value in workload.template.spec.node_selector.items():
-        node_value = node.labels.get(key)
-        if node_value == selected_value:
-            continue
-        if node_value is not None:
-            name = object_name(workload)
-            path = "spec.template.spec.nodeSelector"
-            yield replace(
-                step,
-                action=f"Correct the nodeSelector of {name}{proviso}",
-                diff=diff_of(name, {key: selected_value}, {key: node_value}, path),
-                is_guess=workload.metadata.controller is not None,  # an operator wrote the selector
-            )
-        overwrite = () if node_value is None else ("--overwrite",)
-        yield replace(
-            step,
-            action=f"Label {node.name} with {key}={selected_value}{proviso}",
-            notes=(Row(Label.ASK, f"{NODE_OWNER}, whether {node.name} is meant for it"),),
-            command=kubectl("label", "nodes", node.name, f"{key}={selected_value}", *overwrite),
-            remedy=RemedyKind.OPEN_NODE,
-        )
-        return
-    workload_key = f"{workload.namespace}/{workload.name}"
-    yield step.with_check(
-        checks.manifest(
-            workload.kind_name.lower(), workload_key, "its affinity and its tolerations"
-        )
-    )
-
-
 def with_node_label(step: ManualStep, key: str) -> ManualStep:
     """Give the step a command that sets the label `key`, with placeholders for node and value."""
     note = Row(Label.NOTE, "run it for each node, with the value for that node")
@@ -192,9 +149,9 @@ def with_out_of_service(step: ManualStep, node: str) -> ManualStep:
     That taint detaches the node's volumes without asking its kubelet.
     """
     note = Row(Label.NOTE, "remove the taint once the node has recovered")
-    command = kubectl("taint", "nodes", node, f"{_OUT_OF_SERVICE}=nodeshutdown:NoExecute")
-    step = replace(step, notes=(*step.notes, note))
-    return step.after(f"until the machine of {node} is powered off", command)
+    edit = TaintOutOfService(node, Check(step.confirm, step.look_for))
+    step = replace(step, notes=(*step.notes, note), edits=(edit,))
+    return step.after(edit.until, edit.command())
 
 
 def events_step(evidence: Evidence, action: str = "Read the pod's events") -> ManualStep:

@@ -36,12 +36,14 @@ def _for_waiting_pod(
 ) -> Callable[[Candidate, ProblemFacts], bool]:
     """Turn a test of edits into the condition of a rule, for a pod that is Pending now.
 
-    The condition is False for other problems, for manual steps, and for a fix that repairs the
-    diagnosed cause.
+    The condition is False for other problems, for the diagnosis's own steps, and for a fix that
+    repairs the diagnosed cause.
     """
 
     def condition(candidate: Candidate, problem: ProblemFacts) -> bool:
         if problem.investigation is None or candidate.repairs_cause or not candidate.replayed:
+            return False
+        if candidate.source_step and candidate.source_step.edits == candidate.edits:
             return False
         return test(candidate.edits, problem.investigation)
 

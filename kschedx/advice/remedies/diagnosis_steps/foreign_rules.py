@@ -12,6 +12,9 @@ made.
 
 from __future__ import annotations
 
+from kschedx.advice.edits.creation import ClearNamespaceSelector
+from kschedx.advice.edits.deletions import RecreatePods
+from kschedx.advice.edits.edit import Edits
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.kubectl import checks
 from kschedx.advice.kubectl.checks import Check
@@ -24,7 +27,7 @@ from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.node_kinds import is_openshift
 from kschedx.model.cluster.operators import operator_of_pod
-from kschedx.model.cluster.ownership import controller_chain
+from kschedx.model.cluster.ownership import controller_chain, rollable_owner
 from kschedx.model.cluster.printed_commands import delete_command, join_commands, kubectl
 from kschedx.model.ecosystem.node_selectors import (
     OPENSHIFT_DEFAULT,
@@ -117,7 +120,8 @@ def clear_annotation_step(annotation: str, evidence: Evidence) -> ManualStep:
     """
     pod = evidence.pod
     key = annotation or OPENSHIFT_SELECTOR
-    commands = [kubectl("annotate", "namespace", pod.namespace, f"{key}=", "--overwrite")]
+    clearing = ClearNamespaceSelector(pod.namespace, key)
+    commands = [clearing.command]
     # Nothing would recreate a pod without a controller, so no command deletes such a pod.
     deletes_pod = pod.metadata.controller and evidence.pod_exists
     if deletes_pod:
@@ -129,11 +133,16 @@ def clear_annotation_step(annotation: str, evidence: Evidence) -> ManualStep:
     if not annotation:
         action += f", if the rule comes from {OPENSHIFT_DEFAULT}"
     shows_default = not annotation and is_openshift(evidence.snapshot)
+    # The simulation knows only OpenShift's annotation, and needs a controller for the new pod.
+    edits: Edits = ()
+    if annotation == OPENSHIFT_SELECTOR and deletes_pod and rollable_owner(pod, evidence.snapshot):
+        edits = clearing, RecreatePods((pod.key,))
     return ManualStep(
         action,
         (Row(Label.HARM, f"all new pods of namespace {pod.namespace} may use any node"),),
         join_commands(commands),
         result="new pods do not get the rule",
+        edits=edits,
         deleted_pods=(pod.key,) if deletes_pod else (),
         confirm=kubectl("get", *OPENSHIFT_SCHEDULER, "-o", "yaml") if shows_default else "",
         look_for="defaultNodeSelector",

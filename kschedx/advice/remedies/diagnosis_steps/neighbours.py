@@ -14,6 +14,7 @@ from typing import Final
 from kschedx.advice.commands.stopping import with_delete_command
 from kschedx.advice.edits.anti_affinity import NarrowAntiAffinity, PreferAntiAffinity
 from kschedx.advice.edits.corrections import CorrectValue, LookInNamespace
+from kschedx.advice.edits.deletions import RecreatePods
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.edits.manual import ManualStep, RemoveOwnWorkload, reading_step
 from kschedx.advice.edits.placement import DropPodAffinity, LowerMinDomains, WidenPodAffinity
@@ -64,10 +65,12 @@ from kschedx.diagnosis.explain.rejections.funnel import FunnelStage
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.node_kinds import is_one_computer
-from kschedx.model.cluster.ownership import is_one_per_node
+from kschedx.model.cluster.operators import operator_of_pod
+from kschedx.model.cluster.ownership import is_one_per_node, pods_of, rollable_owner
 from kschedx.model.cluster.placement import HOSTNAME
 from kschedx.model.cluster.printed_commands import kschedx, kubectl
 from kschedx.model.cluster.programs import long_running_programs
+from kschedx.model.cluster.workload_progress import active_pods
 from kschedx.model.ecosystem.service_pods import (
     BUNDLED_SERVICES,
     K3S_SETTINGS,
@@ -223,7 +226,7 @@ class MoreReplicasThanDomainsProposer(Proposer):
         if evidence.gets_new_node or is_offered:
             return
         domain = topology_noun(self.diagnosis.topology_key)
-        yield ManualStep(
+        step = ManualStep(
             f"Make the anti-affinity preferred, if replicas may share a {domain} and fail together",
             (
                 Row(
@@ -237,6 +240,32 @@ class MoreReplicasThanDomainsProposer(Proposer):
             prefers_anti_affinity=True,
             diff=_preferred_diff(evidence),
         )
+        yield _with_deletion_of_replica(step, evidence)
+
+
+def _with_deletion_of_replica(step: ManualStep, evidence: Evidence) -> ManualStep:
+    """Give the step its edits: the preferred rule, and the deletion of one running replica.
+
+    That replica's node then takes the new pods, so that the rollout can go on. The step stays as it
+    is for an operator's pods, and for a ReplicaSet's, which would come back with the old rule.
+    """
+    snapshot = evidence.snapshot
+    workload = rollable_owner(evidence.pod, snapshot)
+    if not (workload and workload.has_ordinals) or operator_of_pod(evidence.pod, snapshot):
+        return step
+    preferences = PreferAntiAffinity.for_all(workload.template)
+    pods = active_pods(pods_of(snapshot, workload))
+    running = [pod for pod in pods if pod.spec.node_name]
+    if not (preferences and running):
+        return step
+    # A StatefulSet's rollout would replace the pod with the highest ordinal first, too.
+    replica = max(running, key=lambda pod: (len(pod.name), pod.name))
+    note = Row(Label.NOTE, f"also deletes pod {replica.name}, whose old rule keeps new pods away")
+    # A waiting pod with the old rule would take that node. For a workload that never replaces its
+    # waiting pods, every edit of the template deletes them anyway.
+    waiting = [pod.key for pod in pods if workload.replaces_waiting_pods and not pod.spec.node_name]
+    deletion = RecreatePods((*sorted(waiting), replica.key))
+    return replace(step, notes=(note,), edits=(*preferences, deletion))
 
 
 class KeptApartProposer(Proposer):

@@ -6,20 +6,16 @@ seem to work. An "actor" is the component that a node waits for, such as the net
 """
 
 from collections.abc import Iterator
-from typing import Final
 
 from kschedx.advice.commands.stopping import with_looser_budget
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.edits.manual import ManualStep
-from kschedx.advice.edits.nodes import Uncordon
+from kschedx.advice.edits.nodes import RemoveStartupTaint, Uncordon
 from kschedx.advice.edits.placement import AddToleration
 from kschedx.advice.kubectl import checks
 from kschedx.advice.remedies.diagnosis_steps.common_steps import (
     check_component_step,
-)
-from kschedx.advice.remedies.diagnosis_steps.own_spec import (
-    toleration_diff,
 )
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
 from kschedx.advice.remedy_kinds import RemedyKind
@@ -144,10 +140,6 @@ class NoNetworkPluginProposer(Proposer):
             )
 
 
-_MAX_NODES_IN_COMMAND: Final = 5
-"""With more nodes than this, a step only shows how to list them, and has no command."""
-
-
 class StartupTaintProposer(Proposer):
     """The fixes for nodes with a taint that an agent, such as Cilium, should have removed."""
 
@@ -168,12 +160,13 @@ class StartupTaintProposer(Proposer):
             yield from self._missing_agent_steps(actor, evidence)
         elif actor.includes_waiting_pod:
             # The Pending pod belongs to the agent that should remove the taint.
-            action = f"Let {evidence.own_workload} tolerate that taint, if it has to remove it"
+            key = self.diagnosis.key
             yield ManualStep(
-                action,
+                f"Let {evidence.own_workload} tolerate the taint {key}",
+                (Row(Label.NOTE, f"it seems to be {actor.name}, which must not wait for itself"),),
                 result="its pods may run on these nodes",
                 in_template=True,
-                diff=toleration_diff(evidence, self.diagnosis.key),
+                edits=(AddToleration(Taint(key)),),
                 remedy=RemedyKind.ADD_TOLERATION,
             )
         elif actor.state is ActorState.UNKNOWN:
@@ -185,18 +178,12 @@ class StartupTaintProposer(Proposer):
         is_agent_unknown = diagnosis.is_left_behind(evidence)
         agent = "its agent" if is_agent_unknown else actor.name
         source = diagnosis.describe_taint_source(evidence)
-        if len(diagnosis.nodes) <= _MAX_NODES_IN_COMMAND:
-            command = kubectl("taint", "nodes", *diagnosis.nodes, f"{diagnosis.key}-")
-            confirm = ""
-        else:
-            command = ""
-            confirm = checks.node_taints(look_for="").command
+        removal = RemoveStartupTaint(diagnosis.key, diagnosis.nodes)
         yield ManualStep(
             f"Remove the taint, if {agent} is no longer wanted",
             (Row(Label.NOTE, f"remove it from {source} too, or new nodes get it again"),),
-            command=command,
-            confirm=confirm,
-            look_for="the nodes that have it",
+            command=removal.command,
+            edits=(removal,),
             result=diagnosis.singular_or_plural("the node accepts pods", "the nodes accept pods"),
             remedy=RemedyKind.OPEN_NODE,
         )

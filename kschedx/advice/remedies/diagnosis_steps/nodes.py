@@ -15,7 +15,7 @@ from kschedx.advice.edits.corrections import CorrectNodeLabel, CorrectValue
 from kschedx.advice.edits.edit import Edits, PodEdit
 from kschedx.advice.edits.manual import ManualStep, RemoveOwnWorkload
 from kschedx.advice.edits.nodes import LabelNode, LabelNodes
-from kschedx.advice.edits.placement import AddToleration
+from kschedx.advice.edits.placement import AddNodeSelector, AddToleration
 from kschedx.advice.kubectl import checks
 from kschedx.advice.kubectl.diffs import Diff
 from kschedx.advice.remedies.diagnosis_steps.common_steps import (
@@ -322,12 +322,14 @@ class AddedNodeRuleProposer(Proposer):
         if is_one_per_node(evidence.pod):
             # A DaemonSet chooses its nodes by its template, and does not see the added rule.
             rule = diagnosis.requirement
+            value = evidence.pod.spec.node_selector.get(diagnosis.key)
             yield ManualStep(
                 f"Give the template of {evidence.own_workload} the rule {rule} too",
                 result="it creates no pod for the nodes that fail the rule",
                 in_template=True,
                 remedy=RemedyKind.RELAX_RULE,
                 diff=self._copy_rule_diff(evidence),
+                edits=() if value is None else (AddNodeSelector(diagnosis.key, value),),
             )
 
     def _install_runtime_step(self, evidence: Evidence) -> ManualStep:

@@ -27,9 +27,9 @@ from kschedx.advice.remedies.diagnosis_steps.common_steps import (
     advise_waiting,
     check_component_step,
     edit_step,
-    steps_to_run_daemon_on_node,
     wait_step,
 )
+from kschedx.advice.remedies.diagnosis_steps.daemon_nodes import step_to_run_agent_on_node
 from kschedx.advice.remedies.diagnosis_steps.own_spec import higher_memory_limit_diff
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
 from kschedx.advice.remedies.diagnosis_steps.table import proposer_for
@@ -137,7 +137,20 @@ class Proposals(Record, dict=True):
     def edits(self) -> tuple[Edits, ...]:
         """The sets of edits that address the cause. The search for fixes tries them first."""
         edits_of_steps = (step.edits for step in self.manual_steps if step.edits)
-        return (*edits_of_steps, *self.proposer.edits(self.investigation.evidence))
+        for_pod = (edits for edits in edits_of_steps if edits not in self.actor_by_edits)
+        return (*for_pod, *self.proposer.edits(self.investigation.evidence))
+
+    @cached_property
+    def actor_by_edits(self) -> dict[Edits, Actor]:
+        """For the edits that give an actor a pod, that actor. They place no waiting pod."""
+        actors: dict[Edits, Actor] = {}
+        for first_lead in self.investigation.leads:
+            lead: Lead | None = first_lead
+            # An actor may wait for another one in turn, whose steps it then repeats.
+            while lead and lead.facts and lead.facts.actor:
+                actors |= {step.edits: lead.facts.actor for step in lead_steps(lead) if step.edits}
+                lead = lead.next_actor_lead
+        return actors
 
 
 def _subordinate_to_lead(steps: list[ManualStep], lead_step: ManualStep) -> list[ManualStep]:
@@ -353,16 +366,18 @@ def _provide_pod_step(actor: Actor, program: Program, facts: LeadFacts) -> Manua
         if typo := misspelt_taint(workload, node, evidence):
             edit = CorrectTaint(typo.wrong, typo.right, typo.nodes)
             return ManualStep(
-                capitalized(edit.message), (), edit.command, remedy=RemedyKind.CORRECT_VALUE
+                capitalized(edit.message),
+                command=edit.command,
+                edits=(edit,),
+                remedy=RemedyKind.CORRECT_VALUE,
             )
         _, action = exclusion
-        # For a nodeSelector there may be two steps. The last is the one that labels the node.
-        return list(steps_to_run_daemon_on_node(action, workload, node))[-1]
+        return step_to_run_agent_on_node(action, workload, node)
 
     # The actor's workload has a diagnosis of its own, which says why it has no pod.
     if facts.followed and (deeper_steps := Proposals(facts.followed).manual_steps):
         # The template and the result in that step are the actor's, and not the user's pod's.
-        return replace(deeper_steps[0], in_template=False, result="")
+        return replace(deeper_steps[0], in_template=False, result="", edits=())
 
     if not workload.one_per_node and workload.replicas == 0:
         scale_up = ManualStep(f"Scale {name} to 1 replica, unless it was stopped on purpose")

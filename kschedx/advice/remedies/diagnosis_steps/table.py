@@ -129,7 +129,7 @@ PROPOSERS: Final = {
     "refusal-not-read": "workloads.refusals.refusal_not_read_steps",
     "creation-refused": "workloads.refusals.creation_refused_steps",
     "suspended": "workloads.states.suspended_steps",
-    "selects-no-node": "workloads.states.selects_no_node_steps",
+    "selects-no-node": "daemon_nodes.selects_no_node_steps",
     "controller-silent": "workloads.states.controller_silent_steps",
     "jobs-unfinished": "workloads.states.jobs_pile_up_steps",
     "refusal-ended": "workloads.refusals.refusal_ended_steps",

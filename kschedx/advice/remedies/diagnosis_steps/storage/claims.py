@@ -9,9 +9,10 @@ from typing import ClassVar, Final
 
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.claims import ProvideClaim
-from kschedx.advice.edits.edit import Edit
+from kschedx.advice.edits.edit import Edit, Edits
 from kschedx.advice.edits.ephemeral_volumes import where_claim_is_defined
 from kschedx.advice.edits.manual import ManualStep, reading_step
+from kschedx.advice.edits.storage_classes import CopyStorageClass
 from kschedx.advice.kubectl import checks
 from kschedx.advice.remedies.diagnosis_steps.common_steps import with_command_of_edit
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
@@ -43,6 +44,10 @@ class ClaimProposer(Proposer):
     diagnosis: ClaimDiagnosis
 
     useless: ClassVar[tuple[type[Edit], ...]] = (AddNode,)
+
+    def allows(self, edits: Edits) -> bool:
+        # Once the claim's class exists, the pod may well need a new node too.
+        return CopyStorageClass in map(type, edits) or super().allows(edits)
 
     @property
     def describe_claim_command(self) -> str:

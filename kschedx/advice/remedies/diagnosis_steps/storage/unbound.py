@@ -7,16 +7,15 @@ and diffs are placeholders for the user to fill in.
 """
 
 from collections.abc import Iterator, Sequence
-from typing import Final
 
 from kschedx.advice.edits.claims import CorrectSelector, LabelVolume, ProvideClaim
 from kschedx.advice.edits.corrections import CorrectStorageClass
 from kschedx.advice.edits.edit import Edits, Wording
 from kschedx.advice.edits.ephemeral_volumes import where_claim_is_defined
 from kschedx.advice.edits.manual import ManualStep
+from kschedx.advice.edits.storage_classes import CopyStorageClass, MarkDefaultClass
 from kschedx.advice.kubectl import checks
 from kschedx.advice.kubectl.diffs import diff_of, field_diff
-from kschedx.advice.kubectl.recreation import copy_class_command
 from kschedx.advice.remedies.diagnosis_steps.common_steps import with_command_of_edit
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
 from kschedx.advice.remedies.diagnosis_steps.storage.claims import (
@@ -135,9 +134,6 @@ class ClassProposer(ClaimProposer):
         )
 
 
-_DEFAULT_CLASS_ANNOTATION: Final = "storageclass.kubernetes.io/is-default-class"
-
-
 class NoDefaultClassProposer(ClassProposer):
     """The fixes for a claim that names no StorageClass, in a cluster without a default class."""
 
@@ -157,11 +153,11 @@ class NoDefaultClassProposer(ClassProposer):
         yield from driver_steps
         dynamic_classes = [c.name for c in classes_by_use(snapshot) if not is_static(c)]
         if names := self.diagnosis.usable_classes or dynamic_classes:
+            mark_default = MarkDefaultClass(names[0])
             yield ManualStep(
-                f"Mark StorageClass {names[0]} as the default",
-                command=kubectl(
-                    "annotate", "sc", names[0], f"{_DEFAULT_CLASS_ANNOTATION}=true", "--overwrite"
-                ),
+                capitalized(mark_default.message),
+                command=mark_default.command,
+                edits=(mark_default,),
                 result="this claim gets that class, as do all others that name none",
                 remedy=RemedyKind.CREATE_MISSING,
                 is_follow_up=bool(driver_steps),  # it is needed as well as the driver
@@ -197,10 +193,13 @@ class ClassMissingProposer(ClassProposer):
             yield selector_volume_step(claim)
             return
         if substitute := class_in_place_of(missing_class, evidence.snapshot):
-            action = f"Create StorageClass {missing_class} as a copy of {substitute}"
-            command = copy_class_command(substitute, missing_class)
+            copy = CopyStorageClass(substitute, missing_class)
             yield ManualStep(
-                action, command=command, result=CLAIM_GETS_VOLUME, remedy=RemedyKind.CREATE_MISSING
+                capitalized(copy.message),
+                command=copy.command,
+                edits=(copy,),
+                result=CLAIM_GETS_VOLUME,
+                remedy=RemedyKind.CREATE_MISSING,
             )
             return
 

@@ -16,6 +16,7 @@ from kschedx.advice.edits.corrections import CorrectVolumeNode, volume_affinity_
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.edits.manual import ManualStep, reading_step
 from kschedx.advice.edits.placement import AddToleration, RunBeside
+from kschedx.advice.edits.storage_classes import IgnoreStorageCapacity
 from kschedx.advice.kubectl import checks
 from kschedx.advice.kubectl.checks import Check
 from kschedx.advice.kubectl.diffs import field_diff
@@ -29,7 +30,14 @@ from kschedx.advice.remedies.diagnosis_steps.storage.claims import (
 )
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.base.words import format_count, inflect, join_few_names, join_names, noun_and_names
+from kschedx.base.words import (
+    capitalized,
+    format_count,
+    inflect,
+    join_few_names,
+    join_names,
+    noun_and_names,
+)
 from kschedx.diagnosis.explain.diagnoses.neighbours.scope import look_up_pods
 from kschedx.diagnosis.explain.diagnoses.nodes.near_labels import likely_intended_node
 from kschedx.diagnosis.explain.diagnoses.storage.claims import (
@@ -427,9 +435,12 @@ class CapacityNotPublishedProposer(ClaimProposer):
     diagnosis: CapacityNotPublished
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        yield reading_step(
+        # The driver is at fault, so looking at it comes before the edit that works around it.
+        yield ManualStep(
             f"Check that the provisioner of {self.diagnosis.driver} runs with --enable-capacity, "
-            "and read its log"
+            "and read its log",
+            changes=False,
+            repairs_cause=True,
         ).with_check(
             checks.columns(
                 "deployments,statefulsets,daemonsets",
@@ -438,16 +449,12 @@ class CapacityNotPublishedProposer(ClaimProposer):
                 look_for="that option among the provisioner's",
             )
         )
+        edit = IgnoreStorageCapacity(self.diagnosis.driver)
         yield ManualStep(
-            f"Set storageCapacity to false in CSIDriver {self.diagnosis.driver}",
+            capitalized(edit.message),
             (Row(Label.HARM, "the scheduler may then choose a node whose disks are full"),),
-            kubectl(
-                "patch",
-                "csidriver",
-                self.diagnosis.driver,
-                "-p",
-                '{"spec":{"storageCapacity":false}}',
-            ),
+            edit.command,
+            edits=(edit,),
             result="the scheduler no longer checks the free storage",
             remedy=RemedyKind.RELAX_RULE,
         )

@@ -14,7 +14,6 @@ from kschedx.advice.edits.workloads import SetStrategy
 from kschedx.advice.kubectl import checks
 from kschedx.advice.remedies.diagnosis_steps.common_steps import (
     check_component_step,
-    steps_to_run_daemon_on_node,
     with_out_of_service,
 )
 from kschedx.advice.remedy_kinds import RemedyKind
@@ -29,7 +28,6 @@ from kschedx.diagnosis.explain.diagnoses.workloads.states import (
     PodNameTaken,
     PodsMissing,
     PodsNotReady,
-    SelectsNoNode,
     Suspended,
     WaitsForOldPod,
     WantsNoPods,
@@ -45,7 +43,6 @@ from kschedx.model.api.optional import QUEUE_LABEL
 from kschedx.model.api.other_object import OtherObject
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.rollable import Rollable
@@ -110,23 +107,6 @@ def suspended_steps(diagnosis: Suspended, evidence: Evidence) -> Iterator[Manual
         edit = Resume(ObjectIdentity.of(workload), diagnosis.field)
         command = edit.step(evidence.pod, evidence.cluster).command
         yield ManualStep(action, command=command, result=result, edits=(edit,))
-
-
-def selects_no_node_steps(diagnosis: SelectsNoNode, evidence: Evidence) -> Iterator[ManualStep]:
-    """Yield how a DaemonSet that excludes every node can get a pod on the closest one."""
-    _, action = diagnosis.exclusion_and_remedy(evidence)
-    result = f"it gets a pod on {diagnosis.node}"
-    daemon_set = subject_of(evidence).item
-    node = evidence.cluster.nodes[diagnosis.node]
-    assert isinstance(daemon_set, DaemonSet)
-    # A DaemonSet for another platform, such as Windows, should not run on these nodes.
-    is_for_other_platform = diagnosis.label.endswith(("kubernetes.io/os", "kubernetes.io/arch"))
-    if diagnosis.is_finding(evidence):  # its selector is misspelt
-        yield from steps_to_run_daemon_on_node(action, daemon_set, node, result)
-    elif not is_for_other_platform:
-        yield from steps_to_run_daemon_on_node(
-            action, daemon_set, node, result, ", if it should run there"
-        )
 
 
 def controller_silent_steps(

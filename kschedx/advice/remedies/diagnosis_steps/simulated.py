@@ -1,0 +1,99 @@
+"""Simulates the steps of a diagnosis that are edits of the cluster, so that none is shown untested.
+
+A diagnosis may call for a step such as "Mark StorageClass gp3 as the default". If the search for
+fixes finds that its edits work, the search's fix takes the place of the step. The remedy here
+simulates the steps that are left over, and the card shows them with whatever result they have.
+"""
+
+from collections.abc import Iterator
+from typing import Final
+
+from kschedx.advice.candidate import Candidate
+from kschedx.advice.edits.edit import are_supported
+from kschedx.advice.edits.rollback import UndoRollout
+from kschedx.advice.remedies.diagnosis_steps.proposals import proposals_for
+from kschedx.advice.remedies.remedy import Remedy
+from kschedx.advice.trials.incident import Incident, Proposal
+from kschedx.advice.trials.outcomes import OutcomeSimulator
+from kschedx.base.record import replace
+from kschedx.base.words import join_few_names
+from kschedx.diagnosis.explain.leads.actors import Actor
+from kschedx.diagnosis.rows.row import assumption_row, result_row
+from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.names import object_name
+from kschedx.replay.simulate.controllers.templates import pod_from_template
+
+
+def simulated_step(fix: Candidate, pod: Pod, outcomes: OutcomeSimulator) -> Candidate:
+    """Return a manual step as the fix that makes its edits, with the outcome for `pod`'s workload.
+
+    Return `fix` itself if it has no edits, or if they cannot be simulated.
+    """
+    step = fix.manual_step
+    snapshot = outcomes.cluster.snapshot
+    if not (step and step.edits and are_supported(step.edits, snapshot)) or snapshot.unknown:
+        return fix
+    outcome = outcomes.of(step.edits, pod)
+    return fix if outcome is None else _as_edits(fix).with_outcome(outcome)
+
+
+def _as_edits(fix: Candidate) -> Candidate:
+    """Return a manual step as its edits, which keep the step's words and its kind."""
+    step = fix.manual_step
+    assert step is not None
+    return replace(
+        fix,
+        edits=step.edits,
+        steps=(),
+        replayed=True,
+        source_step=step,
+        stated_kind=step.remedy,
+    )
+
+
+def _simulated_for_actor(fix: Candidate, actor: Actor, outcomes: OutcomeSimulator) -> Candidate:
+    """Return a step that lets an agent's DaemonSet onto a node, with its simulated result.
+
+    What the agent then does for the waiting pod, such as offering a GPU, is outside the simulation.
+    """
+    daemon_set = actor.program.workload if actor.program else None
+    if daemon_set is None:
+        return fix
+    pod = pod_from_template(daemon_set.template, daemon_set, daemon_set.name, {}, "")
+    outcome = simulated_step(fix, pod, outcomes).outcome
+    if outcome is None or outcome.not_checked:
+        return fix
+    name = object_name(daemon_set)
+    if actor.node not in outcome.nodes or not outcome.reaches_goal:
+        row = result_row(f"this alone is not enough for {name} to run on {actor.node}")
+        return replace(_as_edits(fix), may_fall_short=True).with_rows(row)
+    return replace(_as_edits(fix), may_fall_short=True).with_rows(
+        result_row(f"{name} gets a pod on {join_few_names(outcome.nodes)}"),
+        assumption_row(f"then {actor.need.result}"),
+    )
+
+
+def _simulate_remaining_steps(incident: Incident) -> Iterator[Proposal]:
+    """Yield the simulated form of each step with edits that no remedy has replaced."""
+    investigation = incident.investigation
+    outcomes = incident.outcomes
+    if investigation is None or outcomes is None or incident.is_tested_with_change:
+        return
+    # For a pod that has a node, `node_search` has tested all that a simulation can show.
+    if investigation.evidence.placement is not None:
+        return
+    actor_by_edits = proposals_for(investigation).actor_by_edits
+    for fix in list(incident.fixes):
+        step = fix.manual_step
+        # A rollback has a remedy of its own.
+        if not (step and step.edits) or isinstance(step.edits[0], UndoRollout):
+            continue
+        if actor := actor_by_edits.get(step.edits):
+            simulated = _simulated_for_actor(fix, actor, outcomes)
+        else:
+            simulated = simulated_step(fix, incident.pod, outcomes)
+        if simulated is not fix:
+            yield simulated
+
+
+REMEDY: Final = Remedy(revise=_simulate_remaining_steps)
