@@ -116,7 +116,8 @@ class Fix(FixFacts):
         rows = self.notes
         # Without a title, the fix has not been described yet, so the step supplies its own rows.
         if not self.title and isinstance(step := self.edits[0], ManualStep):
-            rows = (*step.untested_rows, *rows, *step.diff_rows)
+            own_rows = step.tested_rows if self.replayed else step.untested_rows
+            rows = (*own_rows, *rows, *step.diff_rows)
         if len(self.diffs) > 1:
             rows = tuple(with_each_diff_once(rows, self.diffs))
         hints = [row for step in self.steps if step.command for row in step.hints]

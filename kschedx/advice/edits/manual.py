@@ -13,7 +13,7 @@ from kschedx.advice.kubectl.diffs import Diff
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import as_sentence
-from kschedx.diagnosis.rows.row import Label, Row, not_simulated_row
+from kschedx.diagnosis.rows.row import Label, Row, not_simulated_row, result_row
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.printed_commands import save_objects_command
 from kschedx.model.cluster.views import ClusterView
@@ -102,6 +102,11 @@ class ManualStep(Edit):
         if self.why_untested:
             rows.append(Row(Label.UNSURE, self.why_untested))
         return tuple(rows)
+
+    @property
+    def tested_rows(self) -> tuple[Row, ...]:
+        """The rows of the step if a simulation of the user's change with it has shown `result`."""
+        return *self.notes, result_row(self.result)
 
     @property
     def diff_rows(self) -> tuple[Row, ...]:

@@ -24,7 +24,6 @@ from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, SuspectField
 from kschedx.changes.verdicts.risk import Issue, RiskTopic
 from kschedx.model.api.field_paths import resolve_path_keys
-from kschedx.replay.apiserver.corrections import FieldCorrection
 
 _MAX_TRIALS: Final = 8
 """No further search begins after this many trials, as each checks all manifests again.
@@ -43,15 +42,20 @@ def with_corrected_origins(
     control_plane = result.worst.scenario.control_plane
     options = replace(result.options, undo=False)
 
-    def reassess(corrections: Sequence[FieldCorrection], _: bool) -> ChangeResult:  # noqa: FBT001
-        applied = ManifestApply.of(plan.corrected(corrections), control_plane).simulate()
+    def assess_plan(changed: ApplyPlan) -> ChangeResult:
+        applied = ManifestApply.of(changed, control_plane).simulate()
         return assess_manifests(NewPodAnalysis(applied, options))
 
     possible_mistakes = [issue for issue in issues if _may_be_mistake(issue)]
     parts: list[ChangePart] = []
     if possible_mistakes:
         parts = [part for write in plan.writes for part in parts_of(write)]
-    change = CorrectableChange(result, parts, reassess)
+    change = CorrectableChange(
+        result,
+        parts,
+        reassess=lambda corrections, _: assess_plan(plan.corrected(corrections)),
+        reassess_in=lambda cluster: assess_plan(plan.in_cluster(cluster)),
+    )
 
     by_origin_id: dict[int, CorrectionResult] = {}
     for issue in possible_mistakes:

@@ -90,14 +90,25 @@ def _problem_of(origin: RiskOrigin, search: OriginSearch | None) -> AdviceProble
     facts = origin.facts
     if isinstance(facts, RefusedChange):
         fix = _fix_for_refused_field(facts, origin.object, search)
-        return RefusedFieldProblem(with_keep_old_value(facts.refused, fix))
+        tested = fix and _tested(fix, origin, search)
+        return RefusedFieldProblem(with_keep_old_value(facts.refused, tested))
     if facts is None or search is None or type(facts) in MANUAL_FIXES_BY_FACTS:
-        return ManualProblem(manual_fixes_for_origin(origin))
+        fixes = manual_fixes_for_origin(origin)
+        return ManualProblem([_tested(fix, origin, search) for fix in fixes])
     from kschedx.advice.problems.findings import (
         PROBLEM_BUILDERS,  # slow to import, and rarely needed
     )
 
     return PROBLEM_BUILDERS[type(facts)](facts, search) or ManualProblem(())
+
+
+def _tested(fix: Candidate, origin: RiskOrigin, search: OriginSearch | None) -> Candidate:
+    """Return a known fix as a simulated one, if applying the manifests with it shows its result."""
+    if fix.replayed or search is None or search.applied is None:
+        return fix
+    from kschedx.advice.problems.reapplied import tested_by_reapplying
+
+    return tested_by_reapplying(fix, origin, search.applied)
 
 
 def _apply_before_deletion(fix: Fix) -> Fix:

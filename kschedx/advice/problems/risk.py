@@ -171,7 +171,7 @@ class RiskProblem(AdviceProblem):
                 yield from steps_to_continue_rollout(result.rollouts[0].stuck)
             if result.drain and not result.drain.blockers:
                 yield from last_resort_fixes(result.drain.worst, result.drain.run)
-        yield from advice_for_failure(self.risk, result.worst.world)
+        yield from advice_for_failure(self.risk, result.worst)
         # An origin that is a claim is left out: its steps are about editing the claim's manifest.
         if self.risk.origin and self.risk.origin.object.kind != PersistentVolumeClaim.kind_name:
             problem = self.make_origin_problem(self.risk.origin)

@@ -40,6 +40,7 @@ from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Issue, origin_of
 from kschedx.model.api.field_paths import with_field
 from kschedx.model.snapshot.files.manifests import parse_manifests
+from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.corrections import FieldCorrection
 from kschedx.replay.apiserver.write import Write, manifests_in
 
@@ -60,7 +61,10 @@ def script_fixes(result: ChangeResult, run: SimulatedScript, *, wants_all: bool)
         scenario = script.with_step(corrections=corrections)
         return assess(scenario, options if in_all_orders else replace(options, **_QUICK_OPTIONS))
 
-    change = CorrectableChange(result, script_parts(run), reassess)
+    def reassess_in(cluster: Snapshot) -> ChangeResult:
+        return assess(replace(script, snapshot=cluster), options)
+
+    change = CorrectableChange(result, script_parts(run), reassess, reassess_in)
     issues = result.assessment.issues
     correctable = [issue for issue in issues if may_be_corrected(issue)]
     corrected = _find_corrections(change, correctable[0]) if correctable else CorrectionResult()

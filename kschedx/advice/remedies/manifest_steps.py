@@ -42,6 +42,7 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.served_kinds import is_stable
+from kschedx.model.api.workloads.job import JOB_NAME_LABELS
 from kschedx.model.cluster.printed_commands import join_commands, kschedx, kubectl, patch_command
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import (
@@ -53,8 +54,6 @@ from kschedx.model.ecosystem.deploy_tools import (
 from kschedx.model.snapshot.files.hooks import SYNC_WAVE
 from kschedx.model.snapshot.snapshot import key_of
 
-_JOB_LABEL: Final = "job-name"
-"""The label that the Job controller gives to the pods of every Job."""
 _ACTIONS_THAT_KEEP_NAMESPACES: Final = {
     "dropped": "Keep {} in the manifests",
     "uninstalled": "First deploy a chart that annotates {} with helm.sh/resource-policy=keep",
@@ -144,8 +143,13 @@ def _exclude_jobs_from_budget(facts: BudgetOverJobs, _: ObjectName) -> tuple[Can
     return manual_fixes(
         "Leave the pods of Jobs out of the selector",
         "the budget can allow evictions again",
-        diff=_budget_diff(facts.budget, NarrowBudget(key_of(facts.budget), _JOB_LABEL)),
+        diff=_budget_diff(facts.budget, budget_without_jobs(facts.budget)),
     )
+
+
+def budget_without_jobs(budget: PodDisruptionBudget) -> NarrowBudget:
+    """Return the edit that takes the pods of all Jobs out of the budget's selector."""
+    return NarrowBudget(key_of(budget), JOB_NAME_LABELS[0])
 
 
 def _budget_diff(budget: PodDisruptionBudget, edit: BudgetEdit) -> Diff:

@@ -8,16 +8,18 @@ instead.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import chain
 from typing import ClassVar, Final
 
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import Cost, Edit, Wording
 from kschedx.advice.edits.manual import ManualStep, waiting_step
+from kschedx.advice.edits.nodes import Uncordon
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.goal import Goal
+from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.search import Trial
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
@@ -35,6 +37,7 @@ from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.effect_reader import active_pods_of, budgets_left_broken
+from kschedx.replay.simulate.scenario import Simulated
 from kschedx.replay.simulate.stopped_actors import runs_etcd
 from kschedx.replay.simulate.world import World
 
@@ -64,14 +67,15 @@ def has_volume_in_lost_zone(goal: Goal) -> bool:
     )
 
 
-def advice_for_failure(risk: Risk, world: World) -> Iterator[Candidate]:
+def advice_for_failure(risk: Risk, run: Simulated) -> Iterator[Candidate]:
     """Yield the advice for a volume that is out of reach, or a control plane that has stopped.
 
-    `world` is the end state of the simulation. The advice itself cannot be simulated.
+    `run` is the simulation of the change. Most of this advice cannot be simulated.
     """
+    world = run.world
     loss = risk.effect if risk.code is RiskCode.LOSS else None
     if loss and not world.failed_nodes:
-        yield from _advice_for_volume_on_cordoned_node(loss.owner, world)
+        yield from _advice_for_volume_on_cordoned_node(loss.owner, run)
 
     action = ""
     if world.stopped_because:  # the failure has stopped the control plane
@@ -99,11 +103,12 @@ def _action_for_lost_volume(loss: Effect, world: World) -> str:
     return ""
 
 
-def _advice_for_volume_on_cordoned_node(owner: Owner, world: World) -> Iterator[Candidate]:
+def _advice_for_volume_on_cordoned_node(owner: Owner, run: Simulated) -> Iterator[Candidate]:
     """Yield the two ways out if only cordoned nodes reach a volume: wait for them, or copy it.
 
     Only the workload's first such volume is considered.
     """
+    world = run.world
     pods = active_pods_of(owner, world.initial.store)
     volumes = chain.from_iterable(bound_volumes(live.pod, world.snapshot) for live in pods)
     for claim, volume in volumes:
@@ -124,7 +129,11 @@ def _advice_for_volume_on_cordoned_node(owner: Owner, world: World) -> Iterator[
         )
         fix = Candidate.of_manual_step(wait)
         until = waiting_step("make the change", "until the work on the node is done")
-        yield replace(fix, steps=(until, *fix.steps))
+        fix = replace(fix, steps=(until, *fix.steps))
+        if _recovers_after_uncordon(owner, names, run):
+            # The risk itself stays, since the pod is missing until then.
+            fix = replace(fix, replayed=True, may_fall_short=True)
+        yield fix
 
         copy = ManualStep(
             f"First copy the data of claim {claim} to a volume that other nodes can reach",
@@ -134,6 +143,17 @@ def _advice_for_volume_on_cordoned_node(owner: Owner, world: World) -> Iterator[
         )
         yield Candidate.of_manual_step(copy)
         return
+
+
+def _recovers_after_uncordon(owner: Owner, nodes: Sequence[str], run: Simulated) -> bool:
+    """Return whether the workload gets all its pods, if the nodes are uncordoned after `run`."""
+    waiting = (live.pod for live in active_pods_of(owner, run.world.store) if not live.node)
+    pod = next(waiting, None)
+    if pod is None:
+        return False
+    outcomes = OutcomeSimulator(run.scenario.control_plane, run.world.cluster)
+    outcome = outcomes.quick_outcome(tuple(map(Uncordon, nodes)), pod)
+    return outcome is not None and outcome.reaches_goal
 
 
 class RepairFailedNodes(Edit):

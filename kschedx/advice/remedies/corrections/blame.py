@@ -65,6 +65,8 @@ class CorrectableChange(Record, dict=True):
     result: ChangeResult
     parts: Sequence[ChangePart]
     reassess: Reassess
+    reassess_in: Callable[[Snapshot], ChangeResult]
+    """The function that assesses the change as it is, in a cluster that a fix has prepared."""
     trials: dict[str, ChangeResult] = field(default_factory=dict)
     """The cache of `trial`."""
     names_by_part: dict[object, list[NamingField]] = field(default_factory=dict)

@@ -210,7 +210,7 @@ class _Search(Record):
         tested = self._tested(self._earlier_values(parts), edit_class)
         if tested is None or any(map(tested.writes_same_as, result.mistake_fixes)):
             return
-        volume_fixes = keep_volumes(parts, self.blame.change.result.before)
+        volume_fixes = keep_volumes(parts, self.blame.change)
         blamed = result.parts
         if not result.mistake_fixes:
             blamed = tuple(map(self._narrow_to_wrong_field, self._parts_of(tested)))

@@ -14,6 +14,7 @@ from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.rollback import CorrectChange
 from kschedx.advice.fix import Fix
 from kschedx.advice.kubectl.diffs import Diff, diff_of
+from kschedx.advice.remedies.corrections.blame import CorrectableChange
 from kschedx.advice.remedies.corrections.change_parts import ChangePart
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import Record, cached_property, replace
@@ -33,7 +34,6 @@ from kschedx.model.api.validation import format_path
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.printed_commands import compact_json, join_commands, kubectl
 from kschedx.model.cluster.references import ObjectIdentity, ObjectName
-from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.corrections import FieldCorrection, apply_field_corrections
 from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.rollout import SimulatedRollout
@@ -372,19 +372,28 @@ def _old_and_new_manifest(replacements: Sequence[ReplacedPart]) -> tuple[Any, An
     )
 
 
-def keep_volumes(parts: Sequence[ChangePart], cluster: Snapshot) -> Iterator[Candidate]:
-    """Yield the fix that keeps the volumes of the claims which these parts delete."""
-    names = []
+def keep_volumes(parts: Sequence[ChangePart], change: CorrectableChange) -> Iterator[Candidate]:
+    """Yield the fix that keeps the volumes of the claims which these parts delete, if it works."""
+    cluster = change.result.before
+    retained = []
     for part in parts:
         claim = part.write.old
         if not (part.is_deletion and isinstance(claim, PersistentVolumeClaim)):
             continue
         volume = cluster.get(PersistentVolume, claim.spec.volume_name)
         if volume and volume.spec.persistent_volume_reclaim_policy == "Delete":
-            names.append(volume.name)
+            spec = replace(volume.spec, persistent_volume_reclaim_policy="Retain")
+            retained.append(replace(volume, spec=spec))
     # A cluster that kschedx has only assumed has no real volumes to patch.
-    if not names or cluster.assumed_nodes:
+    if not retained or cluster.assumed_nodes:
         return
+    names = [volume.name for volume in retained]
+    # The change may also delete the volumes themselves, or set their policy.
+    after = change.reassess_in(cluster.with_objects(retained)).worst.world.snapshot
+    for name in names:
+        remaining = after.get(PersistentVolume, name)
+        if remaining is None or remaining.spec.persistent_volume_reclaim_policy != "Retain":
+            return
     patch = compact_json({"spec": {"persistentVolumeReclaimPolicy": "Retain"}})
     step = ManualStep(
         f"First set the reclaim policy of {noun_and_names('volume', names)} to Retain",
@@ -393,6 +402,5 @@ def keep_volumes(parts: Sequence[ChangePart], cluster: Snapshot) -> Iterator[Can
         result=f"the data stays in {inflect(len(names), 'a released volume', 'released volumes')}",
         remedy=RemedyKind.CORRECT_VALUE,
     )
-    yield replace(
-        Candidate.of_manual_step(step), keeps_purpose=True, drawbacks=(_RETAINED_VOLUME_HARM,)
-    )
+    fix = Candidate.of_manual_step(step)
+    yield replace(fix, replayed=True, keeps_purpose=True, drawbacks=(_RETAINED_VOLUME_HARM,))

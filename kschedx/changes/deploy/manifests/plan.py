@@ -126,6 +126,12 @@ class ApplyPlan(Record, dict=True):
     pruned_unread: tuple[Write, ...] = ()
     """The deletions of objects that only the base shows, such as Secrets and Ingresses."""
 
+    def in_cluster(self, before: Snapshot) -> ApplyPlan:
+        """Return the plan for a cluster in which a fix that is being tested has changed objects."""
+        sync = replace(self.sync, stored=before, known_writes=None)
+        operator_targets = filter(None, (resource.target for resource in self.resource_changes))
+        return replace(self, before=before, sync=sync, targets=find_targets(sync, operator_targets))
+
     def corrected(self, corrections: Sequence[FieldCorrection]) -> ApplyPlan:
         """Return the plan with the corrections of a fix that is being tested.
 
