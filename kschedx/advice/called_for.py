@@ -15,6 +15,7 @@ from typing import Final
 
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.added_nodes import AddNode
+from kschedx.advice.edits.creation import LowerSecurityLevel
 from kschedx.advice.edits.edit import Edit
 from kschedx.advice.edits.nodes import LabelNode, RemoveTaint
 from kschedx.advice.edits.placement import AddToleration, DropNodeAffinity, WidenNodeAffinity
@@ -66,6 +67,10 @@ def ignores_correction(candidate: Candidate, problem: ProblemFacts) -> bool:
     is_costly = candidate.remedy_kind is RemedyKind.RELAX_RULE or AddNode.code in candidate.codes
     if not is_costly or candidate.repairs_cause or takes_back_culprit(candidate, problem):
         return False
+    # The workload has run without the privileges that its last revision asks for.
+    has_new_privileges = problem.culprit is not None and problem.culprit.is_own_revision
+    if LowerSecurityLevel.code in candidate.codes and has_new_privileges:
+        return True
     # Dropping an affinity accepts every value that widening it would.
     compared = problem.others if DropNodeAffinity.code in candidate.codes else [candidate]
     accepts_excluded_value = any(WidenNodeAffinity.code in other.codes for other in compared)

@@ -8,7 +8,7 @@ import pytest
 
 from tests.advice.cards import Card, of_cell
 from tests.advice.order_cases import CLASS, EKS, after_deadlock
-from tests.grid.cells import CELLS, NO_ROOM_ANYWAY
+from tests.grid.cells import CELLS, NO_ROOM_ANYWAY, cell_named
 from tests.questions import QUESTIONS, answer_to, ask, ask_about
 from tests.replay.simulate.clusters import budget, deployment, node
 
@@ -30,27 +30,7 @@ ROLLOUTS = [
 ]
 
 
-KNOWN_FAULTS = {
-    "cases/p01-host-port-and-a-dead-node": "before: open-node",
-    "reports/pending-pod-of-old-revision": "before: new-pool",
-    "idle-neighbour.surging-daemonset": "after: priority",
-    "missing-claim.recreate": "after: create-missing",
-    "missing-key.cronjob": "after: create-missing; before: correct-value",
-    "missing-key.daemonset": "before: correct-value",
-    "missing-key.deployment": "before: correct-value",
-    "missing-key.on-delete": "after: create-missing; before: correct-value",
-    "missing-key.recreate": "before: correct-value",
-    "missing-key.statefulset": "before: correct-value",
-    "missing-key.surging-daemonset": "before: correct-value",
-    "more-cpu.on-delete": "before: priority",
-    "over-quota.statefulset": "after: request-much-lower",
-    "pod-security.daemonset": "after: relax-rule",
-    "pod-security.deployment": "after: relax-rule",
-    "pod-security.recreate": "after: relax-rule",
-    "pod-security.statefulset": "after: relax-rule",
-    "pod-security.surging-daemonset": "after: relax-rule",
-    "selector-typo.cronjob": "after: relax-rule",
-}
+KNOWN_FAULTS = {}
 """The cases whose cards differ in a way that the design does not call for.
 
 Each has the remedies that are offered only after the problem has happened, or only before.
@@ -112,7 +92,7 @@ def test_stuck_rollout_gets_the_same_first_fix_if_it_is_simulated(name):
     assert kinds(simulated)[0] == kinds(why)[0]
 
 
-@pytest.mark.parametrize("name", with_known_faults(ROLLOUTS))
+@pytest.mark.parametrize("name", ROLLOUTS)
 def test_stuck_rollout_gets_the_same_fixes_if_it_is_simulated(name):
     why, simulated = answers_about_rollout(name)
 
@@ -126,11 +106,40 @@ OWN_RELEASE = (
 )  # fmt: skip
 """The faults of the grid in which the user releases the workload that then lacks pods."""
 RELEASES = [name for name in CELLS if name.startswith(OWN_RELEASE) and name != NO_ROOM_ANYWAY]
+MISSPELT_KEYS = [name for name in RELEASES if name.startswith("missing-key.")]
+SHARED_CLAIM = "missing-claim.recreate"
+ALIKE = [name for name in RELEASES if name not in (*MISSPELT_KEYS, SHARED_CLAIM)]
 
 
-@pytest.mark.parametrize("name", with_known_faults(RELEASES))
+@pytest.mark.parametrize("name", with_known_faults(ALIKE))
 def test_release_gets_the_same_remedies_before_and_after(name):
     assert differences(of_cell("why", name), of_cell("try", name)) == []
+
+
+@pytest.mark.parametrize("name", MISSPELT_KEYS)
+def test_misspelt_key_is_corrected_only_where_the_right_one_is_known(name):
+    """The release has the Secret's manifest, with the key db_password. A snapshot has no keys.
+
+    The variable is new, so no earlier revision has the right key either.
+    """
+    cell = cell_named(name)
+    assert "db_password" in cell.manifest
+    assert "db_password" not in json.dumps(cell.after)
+
+    assert differences(of_cell("why", name), of_cell("try", name)) == ["only before: correct-value"]
+
+
+def test_claim_that_cannot_serve_all_its_users_is_offered_only_once_they_are_down():
+    """Three Deployments with volumes in different zones mount the claim, which has one zone.
+
+    Afterwards, all three are down, and the claim may bring back the one that was asked about.
+    Beforehand, all three run, and the release would take some of them down despite the claim.
+    """
+    happened, foreseen = of_cell("why", SHARED_CLAIM), of_cell("try", SHARED_CLAIM)
+
+    assert differences(happened, foreseen) == ["only after: create-missing"]
+    assert "depends on timing" in happened.fix("provide-claim").text
+    assert foreseen.detail("provide-claim").rule == "last-resort"
 
 
 NODES = [node(name, labels=EKS) for name in ("n1", "n2")]

@@ -24,7 +24,7 @@ from kschedx.advice.problems.new_pod import (
 )
 from kschedx.advice.problems.origin_search import OriginSearch
 from kschedx.advice.problems.risk import RiskProblem
-from kschedx.advice.remedies.provide_keys import steps_for_missing_keys
+from kschedx.advice.remedies.provide_keys import step_for_key_in_change, steps_for_missing_keys
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.goal import Goal
 from kschedx.advice.wording.fixes import wording_for
@@ -107,9 +107,12 @@ def _problem_of_missing_key(facts: MissingKey, search: OriginSearch) -> AdvicePr
     """
     target = search.applied.targets_by_name.get(facts.workload) if search.applied else None
     if not (search.applied and target and target.rollable):
-        if facts.keys is None:
-            return None  # the object's keys were not read, so there are none to compare
-        return ManualProblem(list(steps_for_missing_keys(facts.keys, facts.workload.namespace)))
+        namespace = facts.workload.namespace
+        if facts.keys is not None:
+            return ManualProblem(list(steps_for_missing_keys(facts.keys, namespace)))
+        if facts.left_out is not None:
+            return ManualProblem([step_for_key_in_change(facts.left_out, namespace)])
+        return None  # the object's keys were not read, so there are none to compare
     # A template may be marked as a draft, whose keys a CI pipeline may still provide. Its pods
     # would start in a simulation, so the mark is cleared.
     workload = target.rollable.with_template_annotation(DRAFT_ANNOTATION, "")

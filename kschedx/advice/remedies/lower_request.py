@@ -56,7 +56,7 @@ from kschedx.model.cluster.operators import init_containers_following, operator_
 from kschedx.model.cluster.ownership import pods_of, template_owner
 from kschedx.model.cluster.pod_creation import CreationRefusal, ResourceRefusal
 from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.quotas import QuotaRefusal, quota_use
+from kschedx.model.cluster.quotas import QuotaRefusal, quota_use, summed_usage
 from kschedx.model.cluster.use import (
     HEADROOM,
     MEASURED_RESOURCES,
@@ -233,7 +233,9 @@ def lower_request_for_quota(
     views = (PodView.of(pod, Accounting.of(admission.server)) for pod in pods)
     quota = snapshot.all(ResourceQuota)[refusal.quota]
     hard = unbounded_amount(resource, quota.spec.hard[refusal.resource])
-    room = hard - refusal.used + sum(quota_use(view, refusal.resource) for view in views)
+    # A refusal from a simulated rollout no longer counts the old pods that have stopped by then.
+    used = max(refusal.used, summed_usage(quota, refusal.resource, admission))
+    room = hard - used + sum(quota_use(view, refusal.resource) for view in views)
     before, container_name = max(
         (_container_request(container, resource), container.name) for container in editable
     )

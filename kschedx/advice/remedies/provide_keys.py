@@ -12,16 +12,16 @@ from kschedx.advice.edits.creation import FILL_IN_VALUES, ProvideKeys
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.trials.goal import Goal
+from kschedx.advice.trials.goal import Goal, SimulatedTrial
 from kschedx.advice.trials.search import Trial
 from kschedx.base.record import replace
 from kschedx.base.words import capitalized, inflect, join_all, join_few_names, noun_and_names
 from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.start_obstacles import KeyMismatch
+from kschedx.model.api.meta import Object
+from kschedx.model.cluster.start_obstacles import KeyMismatch, StartObstacle
 from kschedx.model.snapshot.admission.requirements import RequiredObject, requirements_of
-from kschedx.replay.simulate.live_pod import LivePod
-from kschedx.replay.simulate.world import World
+from kschedx.model.snapshot.snapshot import Snapshot
 
 _MAX_ROUNDS: Final = 8
 """The limit on simulations. A pod reports only the first thing that it lacks in each one."""
@@ -35,33 +35,41 @@ def provide_missing_keys(goal: Goal) -> Iterator[Trial]:
     edit_by_object: dict[tuple[str, str, str], ProvideKeys] = {}
     for _ in range(_MAX_ROUNDS):
         before = dict(edit_by_object)
-        world = goal.simulate(Trial(tuple(edit_by_object.values()))).run.world
-        for live in world.store.pods.values():
-            obstacle = world.cannot_start.get(live.pod.metadata.uid)
-            if not (obstacle and obstacle.is_certain and obstacle.requirement):
+        tried = goal.simulate(Trial(tuple(edit_by_object.values())))
+        for source, obstacle in _start_obstacles(tried):
+            if not (obstacle.is_certain and obstacle.requirement):
                 continue
             if obstacle.keys and obstacle.keys.is_immutable:
                 return  # `suggest_new_object` has the advice for that
             missing = obstacle.requirement
-            address = (missing.kind, live.pod.namespace, missing.name)
+            address = (missing.kind, source.namespace, missing.name)
             exists = bool(missing.key)  # a key is reported only for an object that exists
             is_in_change = exists and address in goal.run.world.snapshot.rewritten
             first_edit = ProvideKeys(*address, (), exists=exists, is_in_change=is_in_change)
             edit = edit_by_object.get(address, first_edit)
-            keys = {*edit.keys, *_keys_needed(missing, live, world)}
+            keys = {*edit.keys, *_keys_needed(missing, source, tried.run.world.snapshot)}
             edit_by_object[address] = replace(edit, keys=tuple(sorted(keys)))
         if edit_by_object == before:
             break
     yield Trial(tuple(edit_by_object.values()), is_exact=True)
 
 
-def _keys_needed(missing: RequiredObject, live: LivePod, world: World) -> list[str]:
+def _start_obstacles(tried: SimulatedTrial) -> Iterator[tuple[Object, StartObstacle]]:
+    """Yield what keeps each new pod from starting, after the pod's workload or the pod itself."""
+    # Under OnDelete, no pod is stuck until an old one is deleted.
+    world = tried.world_after_deletions or tried.run.world
+    for live in world.store.pods.values():
+        if obstacle := world.cannot_start.get(live.pod.metadata.uid):
+            owner = world.store.workload_of(live)
+            workload = world.store.workloads.get(owner) if owner else None
+            yield workload or live.pod, obstacle
+
+
+def _keys_needed(missing: RequiredObject, source: Object, snapshot: Snapshot) -> list[str]:
     """Return the missing key, or, if a whole object is missing, all keys that the pod reads."""
     if missing.key:
         return [missing.key]
-    owner = world.store.workload_of(live)
-    workload = world.store.workloads.get(owner) if owner else None
-    requirements = requirements_of(workload or live.pod, world.snapshot) or ()
+    requirements = requirements_of(source, snapshot) or ()
     return [
         required.key
         for required in requirements
@@ -118,4 +126,15 @@ def steps_for_missing_keys(keys: KeyMismatch, namespace: str) -> Iterator[Manual
         yield step.after(FILL_IN_VALUES.wait, edit.command)
 
 
-REMEDY: Final = Remedy(against_risk={RiskCode.STUCK: provide_missing_keys})
+def step_for_key_in_change(missing: RequiredObject, namespace: str) -> ManualStep:
+    """Return the step that adds a key to an object which the user's change writes without it."""
+    keys = (missing.key,)
+    edit = ProvideKeys(missing.kind, namespace, missing.name, keys, exists=True, is_in_change=True)
+    return ManualStep(
+        capitalized(edit.message), result="the pod starts", remedy=RemedyKind.CREATE_MISSING
+    )
+
+
+REMEDY: Final = Remedy(
+    against_risk=dict.fromkeys((RiskCode.STUCK, RiskCode.NO_RESTART), provide_missing_keys)
+)

@@ -173,18 +173,30 @@ def _normalize(template: PodTemplate) -> PodTemplate:
 
 
 def repeats_other_fix(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether a fix puts fields back, and another working fix yields the same template."""
+    """Return whether another working fix yields the same template, and is better described.
+
+    That can be so for a fix that puts fields back, or that guesses a request which is in fact the
+    earlier one.
+    """
     workload = problem.workload
-    if workload is None or PutFieldsBack.code not in candidate.codes:
+    is_guess = _guesses_request(candidate)
+    if workload is None or not (is_guess or PutFieldsBack.code in candidate.codes):
         return False
     template = _template_after(candidate.edits, workload)
     for other in problem.others:
         if other.edits == candidate.edits or not _are_all_pod_edits(other.edits):
             continue
+        if is_guess and (_guesses_request(other) or PutFieldsBack.code in other.codes):
+            continue
         # A fix with a `rule` is shown only by --details, and so cannot stand in for this one.
         if other.complete and not other.rule and _template_after(other.edits, workload) == template:
             return True
     return False
+
+
+def _guesses_request(fix: Candidate) -> bool:
+    """Return whether the fix only lowers requests, without evidence that the rest is enough."""
+    return all(isinstance(edit, LowerRequest) and edit.proviso for edit in fix.edits)
 
 
 REMEDY: Final = Remedy(propose=_propose)

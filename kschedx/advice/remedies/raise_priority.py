@@ -148,6 +148,9 @@ def raises_priority_without_reason(candidate: Candidate, problem: ProblemFacts) 
     """
     if not (problem.pod and problem.cluster and _is_unasked_priority(candidate, problem)):
         return False
+    # The user's change is to blame, as the workload's last revision would be afterwards.
+    if _will_raise_request(problem) and not pods_in_its_place(problem):
+        return True
     return not deserves_priority(
         problem.pod,
         problem.cluster.snapshot,
@@ -173,8 +176,11 @@ def outbids_class_of_victims(candidate: Candidate, problem: ProblemFacts) -> boo
 
 def _is_own_fault(problem: ProblemFacts) -> bool:
     """Return whether the workload's own change is to blame, or will raise a request."""
-    if problem.culprit is not None and problem.culprit.is_own:
-        return True
+    return (problem.culprit is not None and problem.culprit.is_own) or _will_raise_request(problem)
+
+
+def _will_raise_request(problem: ProblemFacts) -> bool:
+    """Return whether the change that the user plans raises a request of the pod."""
     if problem.template_before_change is None or problem.pod is None:
         return False
     return any(

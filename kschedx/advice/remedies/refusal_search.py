@@ -227,8 +227,8 @@ class RefusalSolver(Solver[_Trial]):
         shown = list(filter(review.would_show, fixes))
         if not any(fix.repairs_cause for fix in shown):
             steps = [step for step in self._diagnosis_steps if step.removes_cause or not shown]
-            # A rule that holds a tested repair back also speaks against the same advice untested.
-            tested_kinds = {fix.remedy_kind for fix in fixes if fix.repairs_cause}
+            # A rule that holds a tested fix back also speaks against the same advice untested.
+            tested_kinds = {fix.remedy_kind for fix in fixes if fix.repairs_cause or fix.complete}
             steps = [step for step in steps if step.remedy not in tested_kinds]
             fixes += map(Candidate.of_manual_step, steps)
         harmful = [fix for fix in results if fix.harm]

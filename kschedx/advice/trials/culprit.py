@@ -84,6 +84,14 @@ def drops_new_rule(edit: Edit, problem: ProblemFacts) -> bool:
     return RequiredNodeAffinity.of(edit.apply_to_pod(old_pod)) == RequiredNodeAffinity.of(old_pod)
 
 
+def _drops_changed_selector(edit: Edit, problem: ProblemFacts) -> bool:
+    """Return whether the edit drops a key that the nodeSelector had before, with another value."""
+    earlier = problem.earlier_template
+    if not (earlier and isinstance(edit, DropNodeSelector)):
+        return False
+    return edit.key in earlier.spec.node_selector
+
+
 def removes_safeguard(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether the fix takes back a change that protects the cluster, such as a new taint."""
     changes = problem.culprit.changes if problem.culprit else ()
@@ -204,7 +212,7 @@ def _is_undone_by(suspect: Suspect, edit: Edit, problem: ProblemFacts) -> bool:
             type(edit) is UndoRollout
             or isinstance(edit, RestoreValue | LowerRequest)
             or edit.restores_template
-            or drops_new_rule(edit, problem)
+            or (drops_new_rule(edit, problem) and not _drops_changed_selector(edit, problem))
         )
         # A change of the pod's own workload is either a new revision or a scale-up.
         return restores_template if suspect.revision else isinstance(edit, ReduceReplicas)

@@ -78,9 +78,11 @@ class ProblemFacts(Record, kw_only=True):
 
     @property
     def is_daemon_without_room(self) -> bool:
-        """Whether the pod is a DaemonSet's, and its node lacks free resources."""
+        """Whether the pod is a DaemonSet's, and its node lacks room even without the old pod."""
         evidence = self.evidence
-        return evidence is not None and is_one_per_node(evidence.pod) and bool(evidence.shortage)
+        if evidence is None or not (is_one_per_node(evidence.pod) and evidence.shortage):
+            return False
+        return not evidence.what_if.deadlock
 
     @property
     def earlier_template(self) -> PodTemplate | None:

@@ -343,7 +343,7 @@ class SimulatedTrial(Record, dict=True):
         if next_pod := self.failing_next_pod:
             refusal = next_pod.any_refusal
         else:
-            refusal = (self._world_after_deletions or self.world).refusal_of(self.owner)
+            refusal = (self.world_after_deletions or self.world).refusal_of(self.owner)
         return [refusal] if refusal else []
 
     @property
@@ -373,7 +373,7 @@ class SimulatedTrial(Record, dict=True):
         return restarts.failing.get(self.owner) if restarts else None
 
     @property
-    def _world_after_deletions(self) -> World | None:
+    def world_after_deletions(self) -> World | None:
         """The cluster in which a workload with OnDelete is stuck once its old pods are deleted.
 
         None if that is not the goal's risk, or if the workload no longer gets stuck.
@@ -400,7 +400,7 @@ class SimulatedTrial(Record, dict=True):
         """
         goal = self.goal
         world = self.run.world
-        if later_world := self._world_after_deletions:
+        if later_world := self.world_after_deletions:
             own_pods = later_world.store.pods_of_workload(self.owner)
             return next(
                 (evidence_of(later_world, live) for live in own_pods if not live.node), None

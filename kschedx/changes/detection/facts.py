@@ -21,6 +21,7 @@ from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.start_obstacles import KeyMismatch
 from kschedx.model.ecosystem.deploy_tools import DeployTool
+from kschedx.model.snapshot.admission.requirements import RequiredObject
 from kschedx.model.snapshot.files.manifest import Manifest
 from kschedx.replay.simulate.live_pod import LivePod
 
@@ -202,6 +203,8 @@ class MissingKey(RiskFacts):
     workload: ObjectName
     keys: KeyMismatch | None = None
     """If a key is missing from an object whose keys were read, the comparison of the keys."""
+    left_out: RequiredObject | None = None
+    """The missing key, if the change writes its object without it."""
 
 
 class MistypedValue(RiskFacts):

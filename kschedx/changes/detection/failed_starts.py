@@ -74,8 +74,10 @@ def describe_start_obstacle(name: ObjectName, obstacle: StartObstacle) -> RiskOr
     )
     if obstacle.intended_value:
         return replace(origin, facts=MistypedValue(obstacle.path[-1], obstacle.intended_value))
-    is_missing = obstacle.is_certain and obstacle.requirement
-    return replace(origin, facts=MissingKey(name, obstacle.keys)) if is_missing else origin
+    if obstacle.is_certain and obstacle.requirement:
+        left_out = obstacle.requirement if obstacle.is_key_left_out else None
+        return replace(origin, facts=MissingKey(name, obstacle.keys, left_out))
+    return origin
 
 
 def _finding_subject(obstacle: StartObstacle) -> str:

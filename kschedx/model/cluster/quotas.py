@@ -201,15 +201,20 @@ def usage_in_snapshot(refusal: QuotaRefusal, admission: Admission) -> int:
 
     This can be less than `refusal.used`, which also counts the pods that a simulation has added.
     """
-    snapshot = admission.snapshot
-    accounting = Accounting.of(admission.server)
-    quota = snapshot.all(ResourceQuota)[refusal.quota]
+    quota = admission.snapshot.all(ResourceQuota)[refusal.quota]
     resource = refusal.resource
-    unfinished = (pod for pod in pods_in_namespace(snapshot, quota.namespace) if not pod.terminal)
-    covered = [PodView.of(pod, accounting) for pod in unfinished if _covers(quota, pod)]
-    summed = _total_use(covered, resource)
+    summed = summed_usage(quota, resource, admission)
     reported = unbounded_amount(counted_resource(resource), quota.status.used.get(resource, 0))
     return min(refusal.used, max(summed, reported))
+
+
+def summed_usage(quota: ResourceQuota, resource: str, admission: Admission) -> int:
+    """Add up what the unfinished pods in `admission.snapshot` use of one resource of a quota."""
+    accounting = Accounting.of(admission.server)
+    pods = pods_in_namespace(admission.snapshot, quota.namespace)
+    unfinished = (pod for pod in pods if not pod.terminal)
+    covered = [PodView.of(pod, accounting) for pod in unfinished if _covers(quota, pod)]
+    return _total_use(covered, resource)
 
 
 def _verify_quota_status(

@@ -77,6 +77,7 @@ class RequiredObjects(Record, dict=True):
             missing, message = problem
             is_certain = message in (_DELETED, _ABSENT, _BINARY) and not wanted.may_be_needless
             lacks_only_key = missing.key and message == _ABSENT
+            written = self.cluster.contents_of(missing.kind, self.source.namespace, missing.name)
             yield StartObstacle(
                 message.format(missing),
                 NeedKind.OBJECT,
@@ -84,6 +85,7 @@ class RequiredObjects(Record, dict=True):
                 requirement=missing,
                 is_unread=message == _NOT_KNOWN,
                 keys=self._compare_keys(missing.without_key) if lacks_only_key else None,
+                is_key_left_out=bool(missing.key and written and message in (_ABSENT, _DELETED)),
             )
 
     def _compare_keys(self, target: RequiredObject) -> KeyMismatch | None:

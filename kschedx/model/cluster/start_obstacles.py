@@ -78,6 +78,8 @@ class StartObstacle(Record):
     """Whether the obstacle is uncertain only because `requirement` was not read."""
     keys: KeyMismatch | None = None
     """If a key is missing from an object whose keys were read, the comparison of the keys."""
+    is_key_left_out: bool = False
+    """Whether `requirement` is a key, and the change writes its object without it."""
 
     @property
     def may_be_filled_in(self) -> bool:

@@ -50,6 +50,9 @@ class FaultLocation(Record, dict=True):
     @cached_property
     def is_refused_by_pod_security(self) -> bool:
         """Whether Pod Security refuses the new pods of the workload at risk."""
+        # Under OnDelete, and for a CronJob, there is no rollout: only a later pod is refused.
+        if self.issue.origin and isinstance(self.issue.origin.refusal, SecurityRefusal):
+            return True
         return any(
             isinstance(refusal, SecurityRefusal)
             for stuck in self._rollouts_at_risk()

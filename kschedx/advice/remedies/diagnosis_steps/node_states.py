@@ -19,6 +19,8 @@ from kschedx.advice.remedies.diagnosis_steps.common_steps import (
 )
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
 from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.base.record import replace
+from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.nodes.unavailable import (
     DrainHeldUp,
     LeavingNodes,
@@ -83,6 +85,15 @@ def unhealthy_nodes_steps(diagnosis: UnhealthyNodes, evidence: Evidence) -> Iter
             look_for="its other conditions, and its events",
             remedy=RemedyKind.OPEN_NODE,
         )
+
+
+def rollout_stuck_steps(_: Diagnosis, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield the repair of unhealthy nodes that would take the new pod beside the old ones."""
+    unhealthy = UnhealthyNodes.recognize(evidence)
+    if unhealthy and not set(unhealthy.nodes).isdisjoint(evidence.what_if.recoverable):
+        for step in unhealthy_nodes_steps(unhealthy, evidence):
+            # The node would take this pod, but that does not show that the rollout completes.
+            yield replace(step, is_guess=True)
 
 
 class LeavingNodesProposer(Proposer):

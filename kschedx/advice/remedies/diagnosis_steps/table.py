@@ -65,6 +65,7 @@ PROPOSERS: Final = {
     "all-tainted": "node_taints.AllTaintedProposer",
     "drain-held-up": "node_states.DrainHeldUpProposer",
     "unhealthy-nodes": "node_states.unhealthy_nodes_steps",
+    "rollout-stuck": "node_states.rollout_stuck_steps",
     "leaving-nodes": "node_states.LeavingNodesProposer",
     "no-network-plugin": "node_states.NoNetworkPluginProposer",
     "startup-taint": "node_states.StartupTaintProposer",

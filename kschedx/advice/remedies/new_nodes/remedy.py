@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.added_nodes import AddNode
+from kschedx.advice.edits.deletions import RecreatePods
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.remedies.new_nodes.manual import larger_machine_steps
 from kschedx.advice.remedies.new_nodes.models import nodes_for_pod
@@ -74,6 +75,9 @@ def propose_nodes_before_change(goal: Goal) -> Iterator[Trial]:
         return
     # For a DaemonSet, a new node would only mean one more pod.
     new_nodes_can_help = not workload_kind(goal.owner.kind).one_per_node
+    # If it is enough to delete a pod of an old revision, a new node would only start that revision.
+    if any(fix.complete and fix.codes == (RecreatePods.code,) for fix in goal.working_fixes):
+        new_nodes_can_help = False
     if new_nodes_can_help and would_be_shown(RemedyKind.GROW_POOL, goal.working_fixes):
         edits = search.find()
         if not edits and (narrower_search := room_search_for(goal, for_others_too=False)):

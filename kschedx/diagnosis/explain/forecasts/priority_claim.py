@@ -30,11 +30,7 @@ def deserves_priority(
         return True
     # The volume is no reason to outrank others if only the workload's old pod is in the way, or if
     # the pod would fit without the workload's own change.
-    suspects = culprit.suspects if culprit else ()
-    is_own_fault = any(
-        suspect.is_own and suspect.revision and suspect.change.suffices for suspect in suspects
-    )
-    if waits_for_old_pods or is_own_fault:
+    if waits_for_old_pods or (culprit is not None and culprit.is_own_revision):
         return False
     return any(volume_node_affinity(volume) for _, volume in bound_volumes(pod, snapshot))
 

@@ -89,6 +89,14 @@ class Culprit(Record):
         """Whether a change of the workload itself is among the `suspects`."""
         return any(suspect.is_own for suspect in self.suspects)
 
+    @property
+    def is_own_revision(self) -> bool:
+        """Whether the problem would not exist without the last change of the pod's template."""
+        return any(
+            suspect.is_own and suspect.revision and suspect.change.suffices
+            for suspect in self.suspects
+        )
+
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         """Yield the answer's "Changed" rows, and a row if the blamed pods outrank the pod."""
         yield from self._changed_rows()
