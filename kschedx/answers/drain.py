@@ -58,6 +58,8 @@ class DrainPlan(Record):
     timing: Timing = field(default_factory=Timing)
     fixes: bool = True
     """Whether to search for fixes."""
+    selector: Selector | None = None
+    """The selector of one drain for all its nodes; None if they were named."""
     on_settled: OnSettled[DrainReport] = ignore_unfinished
     """A callback that gets the report before the search for fixes, to show it early."""
 
@@ -84,6 +86,7 @@ def simulate_drain(
             plan.options,
             plan.replacement,
             plan.timing,
+            selector=plan.selector,
             on_progress=on_progress,
         )
         return assess(maintenance)

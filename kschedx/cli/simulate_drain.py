@@ -170,6 +170,7 @@ def simulate_drain(
         ),
         timing=timing,
         fixes=not no_fixes,
+        selector=parse_selector_text(selector) if selector and not each else None,
     )
     # simulate-failure takes `--each node`, so users may type that here too. Unless a node is really
     # called "node", the word then means all nodes.

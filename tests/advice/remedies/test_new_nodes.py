@@ -13,7 +13,7 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.storage import CSINode, PersistentVolume, PersistentVolumeClaim
 from kschedx.model.cluster.new_nodes import per_node_labels
-from tests.advice.cards import in_why_and_try, of_cell, of_new_workload, why
+from tests.advice.cards import asked, in_why_and_try, of_cell, of_new_workload, why
 from tests.advice.found import fixes_for, fixes_for_pod, texts
 from tests.builders import cluster, node, pod, setup, snapshot
 from tests.replay.simulate import clusters
@@ -332,3 +332,29 @@ def test_stuck_rollout_gets_nodes_for_its_later_pods_too(cell, nodes):
 
     assert fix.is_complete
     assert nodes in fix.action
+
+
+@pytest.mark.parametrize("budgets", [[], [clusters.budget("web", "web", maxUnavailable=1)]])
+@pytest.mark.parametrize(
+    ("labels", "ending"),
+    [
+        (({POOL: "old"}, {POOL: "new"}), "to pool new"),
+        (({ZONE: "z1", POOL: "main"}, {ZONE: "z2", POOL: "main"}), "to pool main in zone z2"),
+    ],
+)
+def test_drain_by_label_gets_no_new_node_that_it_would_cordon(labels, ending, budgets):
+    drained, other = labels
+    nodes = [clusters.node(name, labels=drained) for name in ("a1", "a2")]
+    items = [*nodes, clusters.node("b1", labels=other), *deployment("web", "3", "a1", "a2", "b1")]
+    key, value = next(iter(drained.items()))
+
+    card = asked([*items, *budgets], "simulate-drain", "-l", f"{key}={value}")
+
+    assert ending in card.fix("add-node").action
+
+
+def test_drain_of_the_only_pool_by_its_label_gets_no_node_in_that_pool():
+    items = [clusters.node("a1", labels={POOL: "old"}), *deployment("web", "3", "a1")]
+
+    assert "add-node" in asked(items, "simulate-drain", "a1").offered
+    assert "add-node" not in asked(items, "simulate-drain", "-l", f"{POOL}=old").mentioned

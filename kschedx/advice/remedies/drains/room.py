@@ -102,6 +102,7 @@ def prepare_room_search(
             nodes_to_copy=plan.nodes,
             stay_cordoned=stay_cordoned,
             autoscaling=control_plane.autoscaling,
+            drained=plan.selector,
         )
 
     return room_for

@@ -30,9 +30,11 @@ from kschedx.base.record import Record, cached_property, replace
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.rejections.funnel import FunnelStage
 from kschedx.model.api.pod import Pod
+from kschedx.model.api.selectors import Selector
 from kschedx.model.cluster.node_kinds import closed_control_plane
 from kschedx.model.cluster.placement import ZONE
 from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.pools import pools_of
 from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.autoscalers.factory import Autoscaling
@@ -70,6 +72,8 @@ class RoomSearch(Record, dict=True):
     autoscaling: Autoscaling | None = None
     lost_zones: Collection[str] = ()
     """The zones that fail in the simulation, and so get no new nodes."""
+    drained: Selector | None = None
+    """The selector of a drain, which would also cordon new nodes that it matches."""
 
     def find(self, edits: Edits = ()) -> Edits:
         """Return the mildest edits with which the change gets through; () if none are found.
@@ -95,8 +99,9 @@ class RoomSearch(Record, dict=True):
         """
         if not isinstance(edit, AddNode) or edit.in_zone:
             return edit
-        if self.lost_zones:
-            # The fix has to name the zone, so that the nodes are not added in the one that fails.
+        pool = pools_of(self.cluster).by_node[edit.copied_node]
+        if self.lost_zones or any(map(self._would_be_drained, map(edit.for_zone, pool.zones))):
+            # The fix has to name the zone, so that the nodes are not added in one that is closed.
             return replace(edit, in_zone=True)
         cluster = self.cluster
         model_nodes = (cluster.nodes[name] for name in self.nodes_to_copy if name in cluster.nodes)
@@ -193,13 +198,19 @@ class RoomSearch(Record, dict=True):
         return (*edits, *new_maxima) if new_maxima else ()
 
     def _can_be_added(self, edit: AddNode) -> bool:
-        """Return False for nodes in a failed zone, and for nodes that only the autoscaler adds."""
+        """Return False for nodes that the change would close, or that only the autoscaler adds."""
+        if self._would_be_drained(edit):
+            return False
         if self.cluster.nodes[edit.copied_node].labels.get(ZONE) in self.lost_zones:
             return False
         scaling = self.autoscaling
         return scaling is None or not adds_autoscaled_node(
             scaling.model_for(self.cluster), edit, self.cluster
         )
+
+    def _would_be_drained(self, edit: AddNode) -> bool:
+        selector = self.drained
+        return selector is not None and selector.matches(edit.empty_node(self.cluster).labels)
 
     def _with_node_for(self, pod: PodView, cluster: ClusterView, edits: Edits) -> Edits:
         """Return the edits with more nodes of a kind that takes the pod; () if no kind does.
@@ -246,7 +257,7 @@ class RoomSearch(Record, dict=True):
             if edit := node_like(self.cluster.nodes[name], tolerations):
                 yield edit
         yield from node_copy_edits(pod, target_pools)
-        if self.lost_zones:  # The choices so far may all be in a zone that fails.
+        if self.lost_zones or self.drained:  # The change may close all the choices so far.
             for name in sorted(target_pools.open_nodes):
                 if edit := node_like(self.cluster.nodes[name], tolerations):
                     yield edit

@@ -14,6 +14,7 @@ from kschedx.advice.remedies.new_nodes.more_room import RoomSearch, SimulationEn
 from kschedx.advice.trials.goal import Goal, SimulatedTrial
 from kschedx.advice.trials.risk_of_change import changed_nodes
 from kschedx.advice.trials.search import Trial
+from kschedx.changes.detection.runs import drain_in
 from kschedx.changes.scenarios.pending_pod import pending_summary
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.rows.row import Label, Row
@@ -70,6 +71,7 @@ def _build_search(goal: Goal, owners: Sequence[Owner]) -> RoomSearch:
     replicas = sum(workload.replicas if workload else 1 for workload in workloads)
     pod_count = len(world.cluster.waiting) + len(goal.cluster.waiting) + 2 * replicas
     scheduler = control_plane.scheduler_for(goal.pod())
+    drain = drain_in(goal.run)
     return RoomSearch(
         goal.cluster,
         scheduler,
@@ -79,6 +81,7 @@ def _build_search(goal: Goal, owners: Sequence[Owner]) -> RoomSearch:
         changed_nodes(goal),
         control_plane.autoscaling,
         world.lost_zones,
+        drain.maintenance.selector if drain else None,
     )
 
 

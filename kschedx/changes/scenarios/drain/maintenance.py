@@ -27,6 +27,7 @@ from kschedx.changes.scenarios.summary import unread_budgets_doubt
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.node import Node
 from kschedx.model.api.policy import PodDisruptionBudget
+from kschedx.model.api.selectors import Selector
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.budgets import never_allows_eviction
 from kschedx.model.cluster.clock import Seconds, Timing
@@ -94,6 +95,11 @@ class Maintenance(Scenario):
 
     This is set only to test whether such pods could change the result.
     """
+    selector: Selector | None = None
+    """The selector that has chosen `nodes`; None if they were named.
+
+    It also chooses any node with such labels that a fix adds before the drain.
+    """
     on_progress: OnProgress = no_progress
 
     def with_other_times(self) -> Self:
@@ -104,6 +110,8 @@ class Maintenance(Scenario):
 
         Without `choices`, the order that is most likely to fail is used.
         """
+        if added := self._added_nodes_that_are_selected():
+            return replace(self, nodes=(*self.nodes, *added)).simulate(choices)
         initial = self.control_plane.initial_state(self.snapshot)
         pods = initial.store.pods.on_nodes(set(self.nodes))
         drain = Drain(self)
@@ -119,6 +127,13 @@ class Maintenance(Scenario):
         )
         result = run(self.control_plane, self.snapshot, change, choices)
         return SimulatedMaintenance.of(self, result, cast("DrainEnd", result.step_results[0]))
+
+    def _added_nodes_that_are_selected(self) -> list[str]:
+        if self.selector is None:
+            return []
+        nodes = self.snapshot.all(Node).values()
+        selected = {node.name for node in nodes if self.selector.matches(node.labels)}
+        return sorted(selected.difference(self.nodes))
 
 
 def already_failing_workloads(world: World) -> set[Owner]:
