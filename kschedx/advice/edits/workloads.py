@@ -239,6 +239,8 @@ class RaiseQuota(KeyedEdit):
     """How much of the resource one more pod takes."""
     for_rollout: int = 0
     """The limit below which the workload's next rollout gets stuck; 0 if it needs no more."""
+    rollout_of: str = ""
+    """The Deployment whose rollout needs `for_rollout`, if the workload's own needs no room."""
 
     def with_room_for_rollout(self) -> Self:
         """Return the edit with a limit that is also enough for the workload's next rollout."""
@@ -247,7 +249,8 @@ class RaiseQuota(KeyedEdit):
     def rows(self, wording: Wording) -> Iterator[Row]:
         yield from super().rows(wording)
         if self.for_rollout == self.after:  # the next rollout has decided the new limit
-            yield NEXT_ROLLOUT_NOTE
+            note = f"that includes quota for the next rollout of Deployment {self.rollout_of}"
+            yield Row(Label.NOTE, note) if self.rollout_of else NEXT_ROLLOUT_NOTE
         workload = template_owner(wording.pod, wording.cluster.snapshot)
         scaler = workload and scaler_of(ObjectIdentity.of(workload), wording.cluster.snapshot)
         if workload and scaler and scaler.maximum > workload.replicas:

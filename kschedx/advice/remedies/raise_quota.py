@@ -73,12 +73,18 @@ def raise_quota(refusal: QuotaRefusal, workload: Workload, admission: Admission)
     needed = refusal.used + refusal.need * count_pods_needing_quota(refusal, workload, admission)
     edit = RaiseQuota(refusal.quota, resource, before, round_up(counted, needed), refusal.need)
 
-    surge = 0 if resource == REPLICA_SETS else _largest_surge_pod(refusal, workload, admission)
+    if resource == REPLICA_SETS:
+        return edit
+    surge, name = _largest_surge_pod(refusal, workload, admission)
     if not surge:
         return edit
     missing_replicas = workload.desired_pods - len(active_pods(pods_of(snapshot, workload)))
     use_between_rollouts = usage_in_snapshot(refusal, admission) + refusal.need * missing_replicas
-    return replace(edit, for_rollout=round_up(counted, use_between_rollouts + surge))
+    return replace(
+        edit,
+        for_rollout=round_up(counted, use_between_rollouts + surge),
+        rollout_of="" if _needs_surge(workload) else name,
+    )
 
 
 def _needs_surge(workload: Workload) -> bool:
@@ -91,16 +97,18 @@ def _needs_surge(workload: Workload) -> bool:
     )
 
 
-def _largest_surge_pod(refusal: QuotaRefusal, workload: Workload, admission: Admission) -> int:
+def _largest_surge_pod(
+    refusal: QuotaRefusal, workload: Workload, admission: Admission
+) -> tuple[int, str]:
     """Return how much free quota the namespace needs so that any one rollout can start.
 
     That is the use of the largest pod among the workloads that start a new pod before they stop an
-    old one. It is 0 if there is no such workload.
+    old one, with that workload's name. The use is 0 if there is no such workload.
     """
     snapshot = admission.snapshot
     quota = snapshot.all(ResourceQuota)[refusal.quota]
     deployments = snapshot.in_namespace(Deployment, workload.namespace).values()
-    surge_uses = [refusal.need if _needs_surge(workload) else 0]
+    surge_uses = [(refusal.need if _needs_surge(workload) else 0, workload.name)]
     # Only a quota without scopes surely counts the pods of the other Deployments.
     counts_all_pods = not (quota.spec.scopes or quota.spec.scope_selector)
     for deployment in deployments:
@@ -109,7 +117,7 @@ def _largest_surge_pod(refusal: QuotaRefusal, workload: Workload, admission: Adm
         pods = active_pods(pods_of(snapshot, deployment))
         if pods:
             view = PodView.of(pods[0], Accounting.of(admission.server))
-            surge_uses.append(quota_use(view, refusal.resource))
+            surge_uses.append((quota_use(view, refusal.resource), deployment.name))
     return max(surge_uses)
 
 

@@ -93,3 +93,13 @@ def test_limit_is_computed_for_a_missing_claim():
     card = why([NODE, quota({"requests.storage": "1Gi"}), *web])
 
     assert "+ requests.storage: 5Gi" in card.shown[0].text
+
+
+def test_room_for_the_rollout_of_another_deployment_is_not_promised_to_this_one():
+    others = [NODE, quota({"requests.cpu": "1"}), *deployment("api", "1", "n1")]
+
+    fix = why([*others, *without_pods("web", 3, **RECREATE)]).fix("raise-quota")
+
+    assert fix.action.endswith("to 5")
+    assert "that includes quota for the next rollout of Deployment api" in fix.text
+    assert "room for the next rollout" not in fix.text
