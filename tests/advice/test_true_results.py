@@ -6,8 +6,10 @@ import pytest
 
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.remedy_kinds import RemedyKind
+from tests.advice.cards import tried
 from tests.questions import answer_to, ask_about
 from tests.replay.autoscalers.node_pools import item
+from tests.replay.simulate import clusters
 from tests.replay.simulate.clusters import Raw, daemon_set, deployment, node, pod
 from tests.screens import Screen
 
@@ -110,3 +112,12 @@ def test_daemon_that_takes_most_of_a_node_is_named(tmp_path):
     answer = ask_about(tmp_path, [node("n1"), *daemons, pod("p", "2")], "why", "p")
 
     assert "mostly DaemonSet big" in Screen.of(answer.out).rows["Used by"]
+
+
+def test_new_pods_that_would_fit_anyway_are_not_called_waiting():
+    """The node has room for two of the four new pods."""
+    items = [clusters.node("n1", "4"), *clusters.deployment("web", "1", "n1", "n1")]
+
+    card = tried(items, "kubectl scale deployment/web --replicas=6")
+
+    assert "all 4 new pods are scheduled" in card.fix("add-node").text

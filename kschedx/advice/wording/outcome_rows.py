@@ -35,6 +35,7 @@ from kschedx.diagnosis.rows.outcomes import (
 )
 from kschedx.diagnosis.rows.row import Label, Row, not_simulated_row, result_row
 from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.pod_workload import top_workload
 from kschedx.replay.simulate.effect import effects_worse_than
 from kschedx.replay.simulate.outcome import DrainEndState, Outcome, Stop, StopCode
 
@@ -129,15 +130,30 @@ def _describe_achievement(
         )
         return f"{pods} created and scheduled"
     falls_short = outcome.placed < outcome.waiting or not (outcome.reaches_goal or outcome.waiting)
-    if falls_short:
-        return (
-            describe_scheduled_pods(outcome) if outcome.best.placed else "this alone is not enough"
-        )
-    if outcome.waiting > 1:
-        return describe_scheduled_pods(outcome)
+    if falls_short and not outcome.best.placed:
+        return "this alone is not enough"
+    if falls_short or outcome.waiting > 1:
+        return describe_scheduled_pods(outcome, _name_counted_pods(outcome, wording))
     if not outcome.nodes:
         return "no pod is left Pending"
     return f"the pod is scheduled on {where}" if where else "the pod is scheduled"
+
+
+def _name_counted_pods(outcome: Outcome, wording: Wording) -> str:
+    """Return a phrase for the pods that `outcome.waiting` counts.
+
+    For a planned change, those are all that it creates, even the ones that would never wait.
+    """
+    if not wording.new:
+        return "waiting pods"
+    snapshot = wording.cluster.snapshot
+    waiting = wording.cluster.waiting.values()
+    pending_count = sum(top_workload(view.pod, snapshot) == outcome.workload for view in waiting)
+    if outcome.waiting <= pending_count:
+        return "waiting pods"
+    if outcome.waiting == outcome.wanted:
+        return "pods"
+    return "new or waiting pods" if pending_count else "new pods"
 
 
 def _describe_stopped_rollout(outcome: Outcome, stop: Stop, rollout: RolloutAfterFix) -> str:

@@ -23,17 +23,20 @@ def both_or_all(count: int) -> str:
     return inflect(count - 1, "both", f"all {count}")
 
 
-def describe_scheduled_pods(outcome: Outcome) -> str:
-    """Return how many of the waiting pods get a node, as in "all 5 waiting pods are scheduled"."""
+def describe_scheduled_pods(outcome: Outcome, pods: str = "waiting pods") -> str:
+    """Return how many of the waiting pods get a node, as in "all 5 waiting pods are scheduled".
+
+    `pods` is the phrase for them.
+    """
     fewest = outcome.placed
     most = outcome.best.placed
     waiting = outcome.waiting
     if waiting <= 1:
         return "the pod is scheduled" if fewest else "the pod may be scheduled"
     if fewest == waiting:
-        return f"{both_or_all(waiting)} waiting pods are scheduled"
+        return f"{both_or_all(waiting)} {pods} are scheduled"
     count = f"only {most}" if fewest == most else format_range(fewest, most)
-    return f"{count} of the {waiting} waiting pods {inflect(most, 'is', 'are')} scheduled"
+    return f"{count} of the {waiting} {pods} {inflect(most, 'is', 'are')} scheduled"
 
 
 def describe_added_nodes(outcome: Outcome) -> str:
