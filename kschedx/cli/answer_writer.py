@@ -18,7 +18,7 @@ from kschedx.base.words import OnProgress, no_progress
 from kschedx.cli.live_cluster import add_cluster_options
 from kschedx.cli.options import Display, PageFormat, Sources
 from kschedx.cli.progress import progress_bar
-from kschedx.cli.writing import style_of_stdout, write_report
+from kschedx.cli.writing import style_of_stdout, what_if_of, write_report
 
 if TYPE_CHECKING:
     from kschedx.model.snapshot.snapshot import Snapshot
@@ -101,6 +101,7 @@ class AnswerWriter:
             snapshot=self._snapshot,
             source=self._source,
             target=target,
+            what_if=what_if_of(self._snapshot),
         )
 
     @cached_property

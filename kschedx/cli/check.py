@@ -42,11 +42,12 @@ from kschedx.cli.options import (
 )
 from kschedx.cli.reading import refuse_stdin_twice
 from kschedx.cli.simulation_output import write_exit_code_remarks
-from kschedx.cli.writing import write_report
+from kschedx.cli.writing import what_if_of, write_report
 
 if TYPE_CHECKING:
     from kschedx.findings.findings import Finding
     from kschedx.findings.settings import CheckSettings
+    from kschedx.output.reports.assumed_cluster import AssumedCluster
     from kschedx.output.reports.check import CheckReport
 
 _DEFAULT_NODE_COUNT: Final = 3
@@ -329,7 +330,8 @@ def check(
     report = add_cluster_options(report, sources)
     # With --diff, stdout must have only the patch, so that it can be piped to `git apply`.
     with redirect_stdout(sys.stderr if rendering.diff else sys.stdout):
-        if (text := _render_for_ci(report, output, run.source)) is not None:
+        what_if = what_if_of(run.snapshot)
+        if (text := _render_for_ci(report, output, run.source, what_if)) is not None:
             sys.stdout.write(text)
         else:
             from kschedx.output.render.text.check import render_check
@@ -342,6 +344,7 @@ def check(
                 details=details,
                 snapshot=run.snapshot,
                 source=run.source,
+                what_if=what_if,
             )
     if patch is not None:
         sys.stderr.writelines(f"note: {printable(note)}\n" for note in patch.notes)
@@ -437,23 +440,28 @@ def _with_repository_paths(report: "CheckReport") -> "CheckReport":
     return replace(report, findings=tuple(map(with_repository_path, report.findings)))
 
 
-def _render_for_ci(report: "CheckReport", output: CheckFormat, source: str) -> str | None:
+def _render_for_ci(
+    report: "CheckReport", output: CheckFormat, source: str, what_if: "AssumedCluster | None"
+) -> str | None:
     """Render the report for a CI server. Return None for the formats that all commands have."""
     from kschedx.output.reports.printable import printable_report
 
+    what_if = what_if and printable_report(what_if)
     match output:
         case CheckFormat.SARIF:
             from kschedx.output.render.sarif import render_sarif
 
-            return render_sarif(printable_report(_with_repository_paths(report)), __version__)
+            return render_sarif(
+                printable_report(_with_repository_paths(report)), __version__, what_if
+            )
         case CheckFormat.JUNIT:
             from kschedx.output.render.junit import render_junit
 
-            return render_junit(printable_report(report))
+            return render_junit(printable_report(report), what_if)
         case CheckFormat.GITHUB:
             from kschedx.output.render.github import render_github
 
-            return render_github(printable_report(_with_repository_paths(report)))
+            return render_github(printable_report(_with_repository_paths(report)), what_if)
         case CheckFormat.MARKDOWN:
             from kschedx.output.render.markdown import render_markdown
 

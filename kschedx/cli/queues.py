@@ -16,7 +16,7 @@ from kschedx.cli.options import (
 )
 from kschedx.cli.progress import progress_bar
 from kschedx.cli.reading import RequiredInput, read_cluster_and_setup, require_nodes
-from kschedx.cli.writing import write_report
+from kschedx.cli.writing import what_if_of, write_report
 
 
 @with_option_groups
@@ -55,5 +55,7 @@ def queues(
     with progress_bar(sys.stderr, "replaying", quiet=display.quiet) as on_progress:
         report = build_report(snapshot, setup, on_progress, namespace)
     report = add_cluster_options(report, sources)
-    write_report(report, render_queues, output, display, source=setup.source)
+    write_report(
+        report, render_queues, output, display, source=setup.source, what_if=what_if_of(snapshot)
+    )
     return 0

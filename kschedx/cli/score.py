@@ -19,7 +19,7 @@ from kschedx.cli.options import (
 )
 from kschedx.cli.progress import progress_bar
 from kschedx.cli.reading import read_cluster_and_setup
-from kschedx.cli.writing import write_report
+from kschedx.cli.writing import what_if_of, write_report
 
 
 @with_option_groups
@@ -50,5 +50,7 @@ def score(
 
     with progress_bar(sys.stderr, "replaying", quiet=display.quiet):
         report = build_report(snapshot, pod, namespace, setup).with_best_nodes(top)
-    write_report(report, render_score, output, display, source=setup.source)
+    write_report(
+        report, render_score, output, display, source=setup.source, what_if=what_if_of(snapshot)
+    )
     return 0

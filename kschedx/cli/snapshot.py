@@ -20,7 +20,7 @@ from kschedx.cli.options import (
 )
 from kschedx.cli.progress import progress_bar
 from kschedx.cli.reading import EventsToRead, RequiredInput, read_cluster_and_setup
-from kschedx.cli.writing import write_report
+from kschedx.cli.writing import what_if_of, write_report
 
 STDOUT = "-"
 
@@ -116,4 +116,4 @@ def snapshot(
         sys.stdout.buffer.writelines(chunks)
         return
     report = replace(taken.report, size_bytes=size)
-    write_report(report, render_snapshot, output, display)
+    write_report(report, render_snapshot, output, display, what_if=what_if_of(cluster))

@@ -18,7 +18,7 @@ from kschedx.cli.options import (
 )
 from kschedx.cli.progress import progress_bar
 from kschedx.cli.reading import RequiredInput, read_cluster_and_setup, require_nodes
-from kschedx.cli.writing import write_report
+from kschedx.cli.writing import what_if_of, write_report
 
 
 @with_option_groups
@@ -54,5 +54,7 @@ def verify(
     with progress_bar(sys.stderr, "verifying", quiet=display.quiet) as on_progress:
         report = build_report(snapshot, setup, namespace=namespace, on_progress=on_progress)
     report = replace(report, notes=snapshot.notes)
-    write_report(report, render_verify, output, display, source=setup.source)
+    write_report(
+        report, render_verify, output, display, source=setup.source, what_if=what_if_of(snapshot)
+    )
     return EXIT_FINDING if report.finding else 0

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 
     from kschedx.model.snapshot.snapshot import Snapshot
     from kschedx.output.render.text.page import Style
+    from kschedx.output.reports.assumed_cluster import AssumedCluster
 
 
 Report = TypeVar("Report")
@@ -34,21 +35,23 @@ def write_report(
     snapshot: "Snapshot | None" = None,
     source: str = "",
     target: str = "",
+    what_if: "AssumedCluster | None" = None,
 ) -> None:
     """Write the report to standard output in the format `output`, and write nothing else.
 
     `as_text` renders the report if the format is text. With a `snapshot`, the text names its nodes
     without their DNS suffix. `source` names the input for the footer, such as "context prod".
     `target` is the command-line argument that the user has asked about, such as "deploy/web".
+    `what_if` has the changes of the cluster that the report assumes, for JSON and YAML.
     """
     if output == OutputFormat.JSON:
         from kschedx.output.render.json import render_json
 
-        sys.stdout.write(render_json(report))
+        sys.stdout.write(render_json(report, what_if))
     elif output == OutputFormat.YAML:
         from kschedx.output.render.yaml import render_yaml
 
-        sys.stdout.write(render_yaml(report))
+        sys.stdout.write(render_yaml(report, what_if))
     elif output is PageFormat.HTML:
         from kschedx.output.render.html.report import render_html
         from kschedx.output.reports.printable import printable_report
@@ -62,6 +65,15 @@ def write_report(
             style_of_stdout(display, snapshot, details=details), source=source, target=target
         )
         sys.stdout.write(as_text(printable_report(report), style))
+
+
+def what_if_of(snapshot: "Snapshot | None") -> "AssumedCluster | None":
+    """Return what --with, --without and --add-nodes have changed; None if they were not used."""
+    if snapshot is None or not snapshot.has_what_if_changes:
+        return None
+    from kschedx.output.reports.assumed_cluster import AssumedCluster
+
+    return AssumedCluster.of(snapshot)
 
 
 def write_fix(report: Any, number: int, output: PageFormat, arguments: Sequence[str] = ()) -> None:

@@ -265,6 +265,10 @@ class Snapshot(Record):
 
     If so, the scheduler messages recorded in the snapshot may no longer apply.
     """
+    what_if_added: tuple[tuple[str, str, str], ...] = ()
+    """The kind, namespace and name of each object that `--with` added or replaced."""
+    what_if_removed: tuple[tuple[str, str, str], ...] = ()
+    """The kind, namespace and name of each object that `--without` removed."""
     what_if_nodes: frozenset[str] = frozenset()
     """The names of the nodes that `--add-nodes` added."""
     as_stored: bool = False

@@ -6,10 +6,11 @@ on that line of a pull request.
 Upstream: actions/toolkit packages/core/src/command.ts (escapeData, escapeProperty).
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.findings.findings import Finding, Severity
+from kschedx.output.reports.assumed_cluster import AssumedCluster
 from kschedx.output.reports.check import CheckReport
 
 _COMMANDS: Final = {
@@ -19,19 +20,26 @@ _COMMANDS: Final = {
 }
 
 
-def render_github(report: CheckReport) -> str:
-    """Render one workflow command for each finding, then a summary as plain log lines."""
-    return "".join(f"{line}\n" for line in _lines(report))
+def render_github(report: CheckReport, what_if: AssumedCluster | None = None) -> str:
+    """Render one workflow command for each finding, then a summary as plain log lines.
+
+    `what_if` has the changes of the cluster that the report assumes; None for the real cluster.
+    """
+    marks = () if what_if is None else (what_if.message,)
+    return "".join(f"{line}\n" for line in _lines(report, marks))
 
 
-def _lines(report: CheckReport) -> Iterator[str]:
+def _lines(report: CheckReport, marks: Sequence[str]) -> Iterator[str]:
+    """Yield the log lines. Each of the `marks` gets an annotation, and ends every other one."""
+    for mark in marks:
+        yield f"::notice title=what-if::{_escape_data(mark)}"
     for finding in report.findings:
-        yield _command(finding)
+        yield _command(finding, marks)
     for text in (report.message, *report.omission_notes, *report.notes):
         yield " ".join(text.split())  # each text becomes a single log line
 
 
-def _command(finding: Finding) -> str:
+def _command(finding: Finding, marks: Sequence[str]) -> str:
     """Return the workflow command for a finding, with its file and line if they are known."""
     properties = {"title": f"{finding.rule}: {finding.object}"}
     place = finding.points_at
@@ -43,7 +51,7 @@ def _command(finding: Finding) -> str:
     options = ",".join(
         f"{name}={_escape_property(properties[name])}" for name in sorted(properties)
     )
-    message = _escape_data("\n".join(finding.lines))
+    message = _escape_data("\n".join((*finding.lines, *marks)))
     return f"::{_COMMANDS[finding.severity]} {options}::{message}"
 
 

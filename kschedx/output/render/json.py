@@ -17,22 +17,26 @@ from kschedx.base.record import Record
 from kschedx.base.words import printable_json
 
 API_VERSION: Final = "kschedx.io/v1"
+WHAT_IF_KEY: Final = "whatIf"
 MAX_NODE_NAMES: Final = 20
 """Maximum number of node names that a list in JSON shows. The full count is always included."""
 _JSON_SCALAR_TYPES: Final = frozenset({str, int, float, bool, type(None)})
 
 
-def render_json(report: object) -> str:
+def render_json(report: object, what_if: Record | None = None) -> str:
     """Render a report as one indented JSON object with a final newline."""
-    text = (
-        msgspec.json.format(msgspec.json.encode(report_to_dict(report)), indent=2).decode() + "\n"
-    )
-    return printable_json(text)
+    encoded = msgspec.json.encode(report_to_dict(report, what_if))
+    return printable_json(msgspec.json.format(encoded, indent=2).decode() + "\n")
 
 
-def report_to_dict(report: object) -> dict[str, Any]:
-    """Convert a report into plain JSON values. `kind` is the name of the report's class."""
-    return {"apiVersion": API_VERSION, "kind": type(report).__name__, **_convert(report)}
+def report_to_dict(report: object, what_if: Record | None = None) -> dict[str, Any]:
+    """Convert a report into plain JSON values. `kind` is the name of the report's class.
+
+    `what_if` has the changes of the cluster that the report assumes; None for the real cluster.
+    """
+    head = {"apiVersion": API_VERSION, "kind": type(report).__name__}
+    assumed = {} if what_if is None else {WHAT_IF_KEY: _convert(what_if)}
+    return {**head, **assumed, **_convert(report)}
 
 
 class PublishedField(NamedTuple):

@@ -13,14 +13,18 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.findings.findings import Finding
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.snapshot import Source
+from kschedx.output.reports.assumed_cluster import AssumedCluster
 from kschedx.output.reports.check import CheckReport
 
 _INVALID_IN_XML: Final = lazy_compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 """Matches a character that XML 1.0 does not allow, not even if it is escaped."""
 
 
-def render_junit(report: CheckReport) -> str:
-    """Render one test case per object. Each finding that fails the check is a failure."""
+def render_junit(report: CheckReport, what_if: AssumedCluster | None = None) -> str:
+    """Render one test case per object. Each finding that fails the check is a failure.
+
+    `what_if` has the changes of the cluster that the report assumes; None for the real cluster.
+    """
     # An object without findings gets a test case too, which passes.
     by_object: dict[ObjectName, list[Finding]] = {item.object: [] for item in report.checked}
     places: dict[ObjectName, Source | None] = {item.object: item.place for item in report.checked}
@@ -34,10 +38,25 @@ def render_junit(report: CheckReport) -> str:
     counts = {"tests": str(len(cases)), "failures": failures, "errors": "0"}
     suites = ElementTree.Element("testsuites", {"name": "kschedx check", **counts})
     suite = ElementTree.SubElement(suites, "testsuite", {"name": "kschedx", **counts})
+    if what_if is not None:
+        _mark_as_what_if(suite, cases, _xml_safe(what_if.message))
     suite.extend(cases)
     ElementTree.indent(suites)
     text = ElementTree.tostring(suites, encoding="unicode")
     return f'<?xml version="1.0" encoding="UTF-8"?>\n{text}\n'
+
+
+def _mark_as_what_if(
+    suite: ElementTree.Element, cases: Sequence[ElementTree.Element], message: str
+) -> None:
+    """Give the suite the property whatIf. Few CI servers show that, so each case says it too."""
+    properties = ElementTree.SubElement(suite, "properties")
+    ElementTree.SubElement(properties, "property", {"name": "whatIf", "value": message})
+    for case in cases:
+        output = case.find("system-out")
+        if output is None:
+            output = ElementTree.SubElement(case, "system-out")
+        output.text = "\n".join(filter(None, (message, output.text)))
 
 
 def _test_case(

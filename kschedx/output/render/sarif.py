@@ -15,6 +15,7 @@ import msgspec
 from kschedx.findings.findings import Finding
 from kschedx.findings.rules import RULES, CheckRule
 from kschedx.model.snapshot.snapshot import Source
+from kschedx.output.reports.assumed_cluster import AssumedCluster
 from kschedx.output.reports.check import CheckReport
 
 SCHEMA: Final = (
@@ -24,9 +25,14 @@ _RULE_INDEXES: Final = {rule.code: index for index, rule in enumerate(RULES)}
 """The position of each rule in the run's list of rules, by its code."""
 
 
-def render_sarif(report: CheckReport, version: str) -> str:
-    """Render the report as one SARIF run. `version` is the version of kschedx."""
-    run = {
+def render_sarif(report: CheckReport, version: str, what_if: AssumedCluster | None = None) -> str:
+    """Render the report as one SARIF run. `version` is the version of kschedx.
+
+    `what_if` has the changes of the cluster that the report assumes; None for the real cluster.
+    """
+    results = [_result(finding) for finding in report.findings]
+    notifications = [{"level": "note", "message": {"text": text}} for text in report.notes]
+    run: dict[str, Any] = {
         "tool": {
             "driver": {
                 "name": "kschedx",
@@ -35,16 +41,20 @@ def render_sarif(report: CheckReport, version: str) -> str:
             }
         },
         "columnKind": "unicodeCodePoints",
-        "results": [_result(finding) for finding in report.findings],
+        "results": results,
         "invocations": [
             {
                 "executionSuccessful": True,
-                "toolExecutionNotifications": [
-                    {"level": "note", "message": {"text": text}} for text in report.notes
-                ],
+                "toolExecutionNotifications": notifications,
             }
         ],
     }
+    if what_if is not None:
+        run["properties"] = {"whatIf": what_if.message}
+        notifications.insert(0, {"level": "warning", "message": {"text": what_if.message}})
+        # Code scanning tools show each result alone, without the notifications of its run.
+        for result in results:
+            result["message"]["text"] += f"\n{what_if.message}"
     log = {"$schema": SCHEMA, "version": "2.1.0", "runs": [run]}
     return msgspec.json.format(msgspec.json.encode(log), indent=2).decode() + "\n"
 

@@ -13,6 +13,7 @@ import yaml
 from kschedx.advice.edits.edit import Step
 from kschedx.advice.fix import Fix
 from kschedx.base.errors import KschedxError
+from kschedx.base.record import Record
 from kschedx.base.words import CI_COMMAND, has_hidden_characters, printable
 from kschedx.diagnosis.rows.row import Label
 from kschedx.model.api.json_patch import Operation
@@ -30,9 +31,9 @@ _DEFAULTED_PATHS: Final = (
 """The paths in a workload that get defaults on the server, so that a manifest may lack them."""
 
 
-def render_yaml(report: object) -> str:
+def render_yaml(report: object, what_if: Record | None = None) -> str:
     """Render a report as one YAML document, without wrapping long lines."""
-    return _to_yaml(report_to_dict(report))
+    return _to_yaml(report_to_dict(report, what_if))
 
 
 def render_kustomization(fix: Fix) -> str:

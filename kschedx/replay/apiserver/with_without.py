@@ -44,7 +44,8 @@ def apply_with_without(  # noqa: PLR0913 - each is an option
         _require_templates(added)
         snapshot = _with_added(snapshot, added)
     for kind, key in without:
-        if snapshot.get(kind, key) is None:
+        item = snapshot.get(kind, key)
+        if item is None:
             similar_keys = closest_names(key, snapshot.all(kind), 1)
             similar = [full_name(snapshot.all(kind)[similar_key]) for similar_key in similar_keys]
             raise KschedxError(
@@ -52,7 +53,8 @@ def apply_with_without(  # noqa: PLR0913 - each is an option
                 f"cannot remove {kind.kind_name} {key}: not found",
                 hint=did_you_mean(similar) or None,
             )
-        snapshot = snapshot.without_object(kind, key)
+        removed = *snapshot.what_if_removed, (item.kind_name, item.namespace, item.name)
+        snapshot = replace(snapshot.without_object(kind, key), what_if_removed=removed)
     return replace(
         snapshot, has_what_if_changes=snapshot.has_what_if_changes or bool(with_sources or without)
     )
@@ -65,8 +67,11 @@ def _with_added(snapshot: Snapshot, added: Snapshot) -> Snapshot:
 
     server = Server(snapshot, Release())
     server.put(added)
+    items = (item for by_key in added.objects.values() for item in by_key.values())
+    names = sorted((item.kind_name, item.namespace, item.name) for item in items)
     return replace(
         server.snapshot,
+        what_if_added=(*snapshot.what_if_added, *names),
         notes=(*snapshot.notes, *added.notes),
         minor_notes=snapshot.minor_notes | added.minor_notes,
         warnings=(*snapshot.warnings, *added.warnings),

@@ -22,10 +22,12 @@ from kschedx.base.record import Record
 from kschedx.output.render.json import (
     API_VERSION,
     MAX_NODE_NAMES,
+    WHAT_IF_KEY,
     code,
     count_key,
     published_fields,
 )
+from kschedx.output.reports.assumed_cluster import AssumedCluster
 
 Schema = dict[str, Any]
 
@@ -47,11 +49,12 @@ def json_schema(name: str, *reports: type) -> Schema:
     `$id`.
     """
     parts: dict[str, Schema] = {}
+    _add(AssumedCluster, parts)
     for report in reports:
         _add(report, parts)
         head = {"apiVersion": {"const": API_VERSION}, "kind": {"const": report.__name__}}
         body = parts[report.__name__]
-        body["properties"] = head | body["properties"]
+        body["properties"] = head | {WHAT_IF_KEY: _reference(AssumedCluster)} | body["properties"]
         body["required"] = [*head, *body["required"]]
     references = [_reference(report) for report in reports]
     return {
