@@ -29,26 +29,8 @@ ROLLOUTS = [
     "reports/surge-pod-anti-affinity-on-one-node",
 ]
 
-
-KNOWN_FAULTS = {}
-"""The cases whose cards differ in a way that the design does not call for.
-
-Each has the remedies that are offered only after the problem has happened, or only before.
-"""
 WAYS_BACK = {"undo-rollout", "take-back"}
 """A rollback exists only after a change. Before it, the user can leave the change out."""
-
-
-def with_known_faults(names):
-    """Return the cases. Those with a known fault must fail, so that a repair removes its line."""
-    return [
-        pytest.param(
-            name, marks=pytest.mark.xfail(reason=KNOWN_FAULTS[name], raises=AssertionError)
-        )
-        if name in KNOWN_FAULTS
-        else name
-        for name in names
-    ]
 
 
 def is_way_back(fix):
@@ -111,7 +93,7 @@ SHARED_CLAIM = "missing-claim.recreate"
 ALIKE = [name for name in RELEASES if name not in (*MISSPELT_KEYS, SHARED_CLAIM)]
 
 
-@pytest.mark.parametrize("name", with_known_faults(ALIKE))
+@pytest.mark.parametrize("name", ALIKE)
 def test_release_gets_the_same_remedies_before_and_after(name):
     assert differences(of_cell("why", name), of_cell("try", name)) == []
 

@@ -22,7 +22,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Scalable, Workload
 from kschedx.model.cluster.operators import find_object
 from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.printed_commands import compact_json, join_commands, kubectl
+from kschedx.model.cluster.printed_commands import forget_replicas_command
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.replica_scalers import scaler_behind
@@ -139,14 +139,7 @@ class KeepReplicas(Edit):
             return replace(step, target=ObjectIdentity(*self.owner), patch=(change,))
         if owners is None or not self._has_last_applied(owners, cluster):
             return step
-        name = f"{self.owner.kind.lower()}/{self.owner.name}", "-n", self.owner.namespace
-        patch = "--type=merge", "-p", compact_json({"spec": {"replicas": None}})
-        commands = (
-            kubectl("apply", "view-last-applied", *name, "-o", "json"),
-            kubectl("patch", "--local", "-f", "-", *patch, "-o", "json"),
-            kubectl("apply", "set-last-applied", "-f", "-"),
-        )
-        return replace(step, command=join_commands(commands, " | "))
+        return replace(step, command=forget_replicas_command(*self.owner))
 
     def _has_last_applied(self, owners: FieldOwners, cluster: ClusterView) -> bool:
         """Return whether the workload may have a last applied manifest that the next apply uses."""

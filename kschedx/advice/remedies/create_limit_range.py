@@ -10,7 +10,6 @@ Usually the fix is to set it in the template, but a LimitRange is better in two 
 In this file, a "side" is either "requests" or "limits".
 """
 
-import shlex
 from collections.abc import Collection, Iterator
 from itertools import islice
 from typing import ClassVar, Final
@@ -36,7 +35,7 @@ from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.cluster.ownership import Owner, pods_in_namespace, replica_sets_of
 from kschedx.model.cluster.pod_creation import CreationRefusal
-from kschedx.model.cluster.printed_commands import compact_json, kubectl
+from kschedx.model.cluster.printed_commands import create_command, kubectl
 from kschedx.model.cluster.quotas import QuotaRefusal
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.cluster.workload import recorded_failures
@@ -103,11 +102,10 @@ class CreateLimitRange(Edit):
         manifest = {
             "apiVersion": "v1",
             "kind": "LimitRange",
-            "metadata": {"name": self.name},
+            "metadata": {"name": self.name, "namespace": self.namespace},
             "spec": {"limits": [{"type": "Container", **stated}]},
         }
-        create = kubectl("create", "-n", self.namespace, "-f", "-")
-        return f"echo {shlex.quote(compact_json(manifest))} | {create}"
+        return create_command(manifest)
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         return Step(self.code, self.message, command=self.command)

@@ -43,7 +43,12 @@ from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.served_kinds import is_stable
 from kschedx.model.api.workloads.job import JOB_NAME_LABELS
-from kschedx.model.cluster.printed_commands import join_commands, kschedx, kubectl, patch_command
+from kschedx.model.cluster.printed_commands import (
+    forget_replicas_command,
+    join_commands,
+    kschedx,
+    patch_command,
+)
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import (
     ARGO_CD,
@@ -270,10 +275,11 @@ def step_against_replicas_reset(reset: ReplicasReset) -> ManualStep:
     if reset.stated is None:
         # The manifest has lost the field. An apply then removes it, and the default is 1 replica.
         if reset.has_annotation:  # kubectl has recorded the last applied manifest
-            target = f"{workload.kind_name.lower()}/{workload.name}"
             return ManualStep(
-                "Before you apply, remove spec.replicas in the editor that this opens",
-                command=kubectl("apply", "edit-last-applied", target, "-n", workload.namespace),
+                "Before you apply, remove spec.replicas from the last applied manifest",
+                command=forget_replicas_command(
+                    workload.kind_name, workload.namespace, workload.name
+                ),
                 result=_AUTOSCALER_KEEPS_REPLICAS,
                 remedy=RemedyKind.CORRECT_VALUE,
             )

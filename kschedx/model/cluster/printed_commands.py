@@ -174,7 +174,9 @@ def replace_command(item: Sequence[str], *patches: object) -> str:
     kubectl deletes the object before it learns whether the new one is accepted, so the line first
     saves a copy. The objects that the old one owns are kept.
     """
-    recreate = _patched_copy_command(item, patches, ("replace", "--force", "--cascade=orphan"))
+    recreate = _patched_copy_command(
+        ("get", *item), patches, ("replace", "--force", "--cascade=orphan")
+    )
     return join_commands([save_command(item), recreate])
 
 
@@ -194,16 +196,23 @@ def save_command(item: Sequence[str]) -> str:
 
 def copy_command(item: Sequence[str], patch: object) -> str:
     """Return a command line that creates a copy of an object. `patch` must give it a new name."""
-    return _patched_copy_command(item, [patch], ["create"])
+    return _patched_copy_command(("get", *item), [patch], ["create"])
+
+
+def forget_replicas_command(kind: str, namespace: str, name: str) -> str:
+    """Return a pipe that takes `replicas` out of the last applied manifest of a workload."""
+    view = "apply", "view-last-applied", f"{kind.lower()}/{name}", "-n", namespace
+    patch = {"spec": {"replicas": None}}
+    return _patched_copy_command(view, [patch], ("apply", "set-last-applied"))
 
 
 def _patched_copy_command(
-    item: Sequence[str], patches: Sequence[object], then: Sequence[str]
+    first: Sequence[str], patches: Sequence[object], then: Sequence[str]
 ) -> str:
-    """Return a pipe that gets an object, patches it locally, and ends in the subcommand `then`."""
+    """Return a pipe that patches locally what the subcommand `first` prints, and ends in `then`."""
     changes = ((_patch_type(patch), "-p", compact_json(patch)) for patch in patches if patch)
     commands = (
-        kubectl("get", *item, "-o", "json"),
+        kubectl(*first, "-o", "json"),
         *(kubectl("patch", "--local", "-f", "-", *change, "-o", "json") for change in changes),
         kubectl(*then, "-f", "-"),
     )

@@ -213,7 +213,8 @@ def test_an_added_hpa_does_not_prevent_the_reset_to_one_replica(shop):
 
     assert "would drop from 3 to 1 replica" in told["message"]
     (step,) = told["fix"]["steps"]
-    assert step["command"] == "kubectl apply edit-last-applied deployment/db -n prod"
+    assert step["command"].startswith("kubectl apply view-last-applied deployment/db -n prod ")
+    assert step["command"].endswith("kubectl apply set-last-applied -f -")
 
 
 @pytest.mark.parametrize(
