@@ -13,13 +13,13 @@ manual step stands for. The "culprit" is the recent change that is to blame for 
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.creation import LowerSecurityLevel
 from kschedx.advice.edits.edit import Edit
 from kschedx.advice.edits.nodes import LabelNode, RemoveTaint
 from kschedx.advice.edits.placement import AddToleration, DropNodeAffinity, WidenNodeAffinity
 from kschedx.advice.edits.rollback import TakeBack
+from kschedx.advice.fix import Fix
 from kschedx.advice.order import corrects_mistake
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.culprit import takes_back_culprit
@@ -32,15 +32,15 @@ from kschedx.model.cluster.views import ClusterView
 _CORRECTIONS: Final = (RemedyKind.CORRECT_VALUE, RemedyKind.ADD_TOLERATION)
 
 
-def is_needless_as_waiting_works(candidate: Candidate, problem: ProblemFacts) -> bool:
+def is_needless_as_waiting_works(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether the candidate is unnecessary, because the problem ends by itself.
 
     That holds only for simulated candidates that do not repair the cause.
     """
-    return problem.ends_by_waiting and candidate.replayed and not candidate.repairs_cause
+    return problem.ends_by_waiting and candidate.is_simulated and not candidate.repairs_cause
 
 
-def uses_reserved_nodes(candidate: Candidate, problem: ProblemFacts) -> bool:
+def uses_reserved_nodes(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether the candidate puts the pod on nodes that are reserved for others.
 
     Labelling a tainted node counts too, if another candidate works with labels alone.
@@ -52,13 +52,13 @@ def uses_reserved_nodes(candidate: Candidate, problem: ProblemFacts) -> bool:
     return labels_tainted_node and any(map(_works_with_labels_alone, problem.others))
 
 
-def _works_with_labels_alone(candidate: Candidate) -> bool:
+def _works_with_labels_alone(candidate: Fix) -> bool:
     """Return whether the candidate solves the whole problem just by labelling nodes."""
-    opens_node = candidate.complete and candidate.remedy_kind is RemedyKind.OPEN_NODE
+    opens_node = candidate.solves_problem and candidate.remedy_kind is RemedyKind.OPEN_NODE
     return opens_node and set(candidate.codes) == {LabelNode.code}
 
 
-def ignores_correction(candidate: Candidate, problem: ProblemFacts) -> bool:
+def ignores_correction(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether the candidate adds a node or relaxes a rule, although a correction works.
 
     A correction is another candidate that mends a wrong value, or adds a missing toleration or
@@ -78,11 +78,13 @@ def ignores_correction(candidate: Candidate, problem: ProblemFacts) -> bool:
         if _tolerates_deliberate_taint(other.edits[0], problem):
             continue
         restores_label = other.remedy_kind is RemedyKind.OPEN_NODE and other.repairs_cause
-        if other.complete and (other.remedy_kind in _CORRECTIONS or restores_label):
+        if other.solves_problem and (other.remedy_kind in _CORRECTIONS or restores_label):
             return True
         # A new label counts as a correction if it also places the pods of other workloads, or if
         # it keeps the pod away from a label value that its affinity leaves out.
-        if _works_with_labels_alone(other) and (other.other_placed_count or accepts_excluded_value):
+        if _works_with_labels_alone(other) and (
+            other.trial.other_placed_count or accepts_excluded_value
+        ):
             return True
     return False
 
@@ -109,22 +111,24 @@ def _nodes_with_taint(taint: Taint, cluster: ClusterView) -> list[Node]:
     return [view.node for view in cluster.nodes.values() if taint in view.node.spec.taints]
 
 
-def gives_up_change(candidate: Candidate, problem: ProblemFacts) -> bool:
+def gives_up_change(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether the candidate undoes the user's change, although another fix makes it work."""
     working = list(_working_candidates(problem))
     if isinstance(candidate.edits[0], TakeBack):
         # Only an alternative that costs nothing, and leaves no workload at risk, is better.
         alternatives = (other for other in working if not isinstance(other.edits[0], TakeBack))
         return any(
-            not (other.drawbacks or other.still_at_risk or any(other.losses()))
+            not (other.trial.price.drawbacks or other.trial.still_at_risk or any(other.losses()))
             for other in alternatives
         )
     # The API server refuses the change, but another fix may still achieve what the user meant.
-    can_keep_purpose = any(other.keeps_purpose and not other.drawbacks for other in working)
+    can_keep_purpose = any(
+        other.keeps_purpose and not other.trial.price.drawbacks for other in working
+    )
     return problem.is_refusal and can_keep_purpose and corrects_mistake(candidate)
 
 
-def gives_up_workload(candidate: Candidate, problem: ProblemFacts) -> bool:
+def gives_up_workload(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether the candidate sacrifices the workload, although another fix works.
 
     Examples are removing the workload, and taking its pods off the host network.
@@ -137,6 +141,6 @@ def gives_up_workload(candidate: Candidate, problem: ProblemFacts) -> bool:
     return False
 
 
-def _working_candidates(problem: ProblemFacts) -> Iterator[Candidate]:
+def _working_candidates(problem: ProblemFacts) -> Iterator[Fix]:
     """Yield the candidates that solve the whole problem, and have broken no rule so far."""
-    return (other for other in problem.others if other.complete and not other.rule)
+    return (other for other in problem.others if other.solves_problem and not other.rule)

@@ -7,45 +7,39 @@ whereas a "follow-up" removes a second cause, and is always listed after its mai
 """
 
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import islice
 
-from kschedx.advice.candidate import Candidate
+from kschedx.advice.fix import Fix, Relation
 from kschedx.advice.order import sort_candidates
 from kschedx.advice.remedy_kinds import Side
 from kschedx.advice.trials.culprit import changes_taken_back
 from kschedx.advice.trials.facts import ProblemFacts
-from kschedx.advice.trials.fix_rule import LESSER_RISK, NO_BETTER, NO_PLACE, OTHER_ORDER
+from kschedx.advice.trials.fix_rule import LESSER_RISK, NO_BETTER, NO_PLACE
 from kschedx.advice.trials.places import MAX_PER_SIDE, MAX_SHOWN
 from kschedx.advice.trials.review import Review
 from kschedx.base.record import replace
 from kschedx.diagnosis.explain.history.change import Suspect
 
 
-def order_and_fill_card(
-    candidates: Sequence[Candidate],
-    review: Review,
-    works_in_all_orders: Callable[[Candidate, int], bool],
-) -> list[Candidate]:
+def order_and_fill_card(candidates: Sequence[Fix], review: Review, shown_count: int) -> list[Fix]:
     """Return the candidates for the card in their order, followed by the details.
 
-    `works_in_all_orders` takes a candidate and its place on the card, and tests the candidate in
-    other orders of events. That is too costly to do for the details. `review` is told why any
-    candidate is dropped.
+    The first `shown_count` of them are assessed, which may cost a fix its place. `review` is told
+    why any candidate is dropped.
     """
-    follow_ups = _group_follow_ups(candidates)
-    main_fixes = (candidate for candidate in candidates if id(candidate) in follow_ups)
-    ordered = sort_candidates(main_fixes, review.problem)
-    # Refill the card until no main fix on it fails in another order of events.
     while True:
+        follow_ups = _group_follow_ups(candidates)
+        main_fixes = (candidate for candidate in candidates if id(candidate) in follow_ups)
+        ordered = sort_candidates(main_fixes, review.problem)
         card = _fill_card(ordered, follow_ups, review.problem)
-        failing = (fix for place, fix in enumerate(card) if not works_in_all_orders(fix, place))
-        first_failing = next(failing, None)
-        # A follow-up is not in `ordered`, and stays on the card with its main fix.
-        if first_failing is None or first_failing not in ordered:
+        fix = next((fix for fix in card[:shown_count] if not fix.trial.is_final), None)
+        if fix is None:
             break
-        review.reject(first_failing, OTHER_ORDER)
-        ordered.remove(first_failing)
+        assessed = fix.assessed()
+        candidates = [assessed if other is fix else other for other in candidates]
+        if (assessed.trial.proof, assessed.losses()) != (fix.trial.proof, fix.losses()):
+            candidates = review.apply_rules(candidates)
 
     details = []
     for main_fix in ordered:
@@ -60,15 +54,15 @@ def order_and_fill_card(
     return [*(replace(shown, rule="") for shown in card), *details]
 
 
-def _group_follow_ups(candidates: Sequence[Candidate]) -> dict[int, list[Candidate]]:
+def _group_follow_ups(candidates: Sequence[Fix]) -> dict[int, list[Fix]]:
     """Map the `id()` of each main fix to its follow-ups, of which most have none.
 
     A follow-up removes a second cause, so the user needs it as well as the main fix. It belongs
     to the last main fix before it in `candidates`.
     """
-    follow_ups: dict[int, list[Candidate]] = {}
+    follow_ups: dict[int, list[Fix]] = {}
     for candidate in candidates:
-        if candidate.is_for_second_cause and follow_ups:
+        if candidate.relation is Relation.FOLLOW_UP and follow_ups:
             of_last_main_fix = next(reversed(follow_ups.values()))
             of_last_main_fix.append(candidate)
         else:
@@ -77,8 +71,8 @@ def _group_follow_ups(candidates: Sequence[Candidate]) -> dict[int, list[Candida
 
 
 def _fill_card(
-    ordered: Sequence[Candidate], follow_ups: Mapping[int, list[Candidate]], problem: ProblemFacts
-) -> list[Candidate]:
+    ordered: Sequence[Fix], follow_ups: Mapping[int, list[Fix]], problem: ProblemFacts
+) -> list[Fix]:
     """Return the candidates that get a place on the card, each followed by its follow-ups.
 
     Places are reserved for fixes that undo the change which caused the problem, and for a step that
@@ -89,7 +83,7 @@ def _fill_card(
         *islice(_fixes_that_undo_culprit(eligible, problem), MAX_PER_SIDE),
         *islice((candidate for candidate in eligible if candidate.asks_for_more_input), 1),
     ]
-    card: list[Candidate] = []
+    card: list[Fix] = []
     # A side is what a fix changes: the workload, the cluster, or other pods. The limit for each
     # side gives the user a choice.
     count_by_side: Counter[Side] = Counter()
@@ -106,13 +100,11 @@ def _fill_card(
     return card[:MAX_SHOWN]
 
 
-def _fixes_that_undo_culprit(
-    ordered: Sequence[Candidate], problem: ProblemFacts
-) -> Iterator[Candidate]:
+def _fixes_that_undo_culprit(ordered: Sequence[Fix], problem: ProblemFacts) -> Iterator[Fix]:
     """Yield, for each recent change that is to blame, the first candidate that undoes it."""
     covered: list[Suspect] = []
     for candidate in ordered:
-        if not candidate.complete and candidate.replayed:
+        if not candidate.solves_problem and candidate.is_simulated:
             continue  # its simulation has not shown that it solves the problem
         newly_undone = [
             suspect for suspect in changes_taken_back(candidate, problem) if suspect not in covered
@@ -122,7 +114,7 @@ def _fixes_that_undo_culprit(
             yield candidate
 
 
-def _eligible_for_card(ordered: Sequence[Candidate]) -> list[Candidate]:
+def _eligible_for_card(ordered: Sequence[Fix]) -> list[Fix]:
     """Return the candidates that break no rule.
 
     If none of them solves the problem, the best candidate of all comes first although it breaks a
@@ -130,16 +122,16 @@ def _eligible_for_card(ordered: Sequence[Candidate]) -> list[Candidate]:
     """
     accepted = [candidate for candidate in ordered if not candidate.rule]
     best = next((candidate for candidate in ordered if candidate.rule != LESSER_RISK.name), None)
-    if best and best.rule and not any(candidate.reaches_goal for candidate in accepted):
+    if best and best.rule and not any(candidate.counts_as_solution for candidate in accepted):
         return [best, *accepted]
     return accepted
 
 
-def _are_equivalent(first: Candidate, second: Candidate) -> bool:
+def _are_equivalent(first: Fix, second: Fix) -> bool:
     """Return whether two fixes have the same steps, or one edit each with the same command."""
-    if first.helm_arguments != second.helm_arguments:
+    if first.delivery.helm_arguments != second.delivery.helm_arguments:
         return False
     if (first.edits, first.steps, first.notes) == (second.edits, second.steps, second.notes):
         return True
-    are_single_edits = all(fix.replayed and len(fix.edits) == 1 for fix in (first, second))
+    are_single_edits = all(fix.is_simulated and len(fix.edits) == 1 for fix in (first, second))
     return are_single_edits and bool(first.commands) and first.commands == second.commands

@@ -1,67 +1,187 @@
-"""Fixes as the user gets them: `Fix` is one fix with its text, and `Fixes` the list for a problem.
+"""`Fix`: edits that may solve a problem, the steps that make them, and the result of their trial.
 
-A fix is printed as a line of action, such as "Uncordon n1", with labelled rows below it, such as
-Result, Harm and Run. The card is the answer as people read it by default, and a "detail" is shown
-only with --details. JSON reports have the `@published` properties, and the fields that are not
-`Hidden`.
+Remedies propose fixes, which are called candidates until `pipeline.py` has judged them. A fix is
+printed as a line of action, such as "Uncordon n1", with labelled rows below it, such as Result,
+Harm and Run. The card is the answer as people read it by default, and a "detail" is shown only with
+--details. `fix_json.py` writes a fix as JSON.
 """
 
 import enum
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any, Final, Self
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.commands.run_rows import command_rows, is_one_line, script
-from kschedx.advice.edits.added_nodes import AddedNodes
-from kschedx.advice.edits.manual import ManualStep
-from kschedx.advice.fix_facts import FixFacts
-from kschedx.advice.kubectl.checks import Check
-from kschedx.advice.kubectl.diffs import Diff, diff_of_manifest, with_each_diff_once
+from kschedx.advice.delivery import Delivery
+from kschedx.advice.edits.edit import Cost, Edits, Step, remedy_kind_of
+from kschedx.advice.edits.manual import LOSES_DATA, ManualStep
+from kschedx.advice.kubectl.diffs import diff_of_manifest, with_each_diff_once
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.repetition import lasts_rows
-from kschedx.base.errors import KschedxError
-from kschedx.base.published import Hidden, published
+from kschedx.advice.repetition import Repetition, lasts_rows
+from kschedx.advice.trial import Losses, Proof, Trial
 from kschedx.base.record import Record, replace
-from kschedx.base.words import as_sentence_unless_ended, capitalized, inflect, join_names
+from kschedx.base.words import as_sentence_unless_ended, capitalized, join_names
 from kschedx.diagnosis.rows.row import Label, Row, in_label_order
+from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.attachments import unattachable_nodes
+from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.statements import StatementKind
+from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.unknown_fields import has_placeholder
+from kschedx.replay.simulate.outcome import Outcome
 
-LONGER_SEARCH: Final = "longer-search"
-"""The value of `Fix.rule` for the fixes that only --all-fixes finds."""
 _COMMAND_LABELS: Final = (Label.RUN, Label.WAIT, Label.CHECK)
-
 _MAX_ACTION_WORDS: Final = 25
 """The most words that a line of action may have with "To keep that from coming back"."""
 
 
-class Fix(FixFacts):
-    """A set of edits that together solve a problem, with the result of simulating them."""
+class Relation(enum.Enum):
+    """How a fix relates to those before it in the list."""
 
-    title: Hidden[str] = ""
+    ALTERNATIVE = enum.auto()
+    FOLLOW_UP = enum.auto()
+    """It removes a second cause, so the pod needs it as well as the fix before it."""
+    LASTING = enum.auto()
+    """It is the first fix that lasts, in a list whose first fix is only a stopgap."""
+    FOR_LESSER_RISK = enum.auto()
+    """It is for a smaller risk than the one that the answer's verdict names."""
+
+
+class FixContext(Record, dict=True, eq=False):
+    """Where a fix is made: in the cluster as it is, for example, or with the user's change.
+
+    That decides how the fix is delivered, assessed and described. The pipeline calls the methods in
+    this order. The base class serves a manual step, which has its commands and its words already.
+    """
+
+    def deliver(self, fix: "Fix") -> "Fix":
+        """Return the fix with its final steps and its price."""
+        return fix
+
+    def assess(self, fix: "Fix") -> "Fix":
+        """Return a fix for the card with the trial of its delivery."""
+        return fix
+
+    def repeat(self, fix: "Fix") -> Repetition | None:
+        """Make the fix, and simulate again what led to the problem; None if that is unknown."""
+        return None
+
+    def describe(self, fix: "Fix") -> "Fix":
+        """Return the fix with its text, which for a harmful one is a warning. Its steps stay."""
+        return fix
+
+
+class Fix(Record):
+    """A set of edits, with their delivery and their trial."""
+
+    edits: Edits
+    delivery: Delivery = Delivery()
+    trial: Trial = Trial()
+    context: FixContext = FixContext()
+
+    # What the fix is for.
+    source_step: ManualStep | None = None
+    """The manual step that the first edits carry out, whose text then describes them; or None."""
+    stated_kind: RemedyKind | None = None
+    """The kind of the fix, if it depends on the pod or the cluster; None if the edits decide it."""
+    other_workload: Owner | None = None
+    """The edited workload, if it is part of the user's change but is not the workload at risk."""
+    repairs_cause: bool = False
+    """Whether the fix repairs the proved cause, even if no simulation can show that."""
+    keeps_purpose: bool = False
+    """Whether the fix lets a faulty change do what its author meant, instead of undoing it."""
+
+    # Its place in the answer.
+    harm: str = ""
+    """The reason not to make the fix; empty if it does no harm."""
+    rule: str = ""
+    """The rule by which only --details shows the fix, such as "no-place"; else empty."""
+    relation: Relation = Relation.ALTERNATIVE
+
+    # Its words. No rule reads them.
+    title: str = ""
     """The line of action, such as "Uncordon n1". For a harmful fix, it is the warning."""
-    added_nodes: tuple[AddedNodes, ...] = ()
-    """The nodes that the fix adds, by pool and zone."""
-    diffs: tuple[Diff, ...] = ()
-    """The changes of manifests, one for each object."""
-    helm_arguments: tuple[str, ...] = ()
-    """The arguments that make the fix if they are added to the user's helm command."""
+    notes: tuple[Row, ...] = ()
+    """The rows to print below the line of action."""
 
     @classmethod
-    def of(cls, candidate: Candidate) -> Self:
-        """Return the candidate as a fix without a title, whose action is the edits' `message`."""
-        step = candidate.manual_step
-        facts = {name: getattr(candidate, name) for name in FixFacts.__struct_fields__}
-        return cls(**facts, diffs=(step.diff,) if step and step.diff else ())
+    def of_manual_step(cls, step: ManualStep) -> Self:
+        """Return a fix for a step that cannot be simulated, such as installing a driver."""
+        if has_placeholder(f"{step.command} {step.confirm}"):
+            # The commands lack the name of an object, and so cannot be run.
+            step = replace(step, command="", confirm="")
+        if step.loses_data:
+            # Users paste commands, so no printed command may delete data.
+            notes = *step.notes, LOSES_DATA
+            step = replace(step, command="", until="", deleted_pods=(), notes=notes)
+        return cls(
+            (step,),
+            Delivery(step.all_instructions, diffs=(step.diff,) if step.diff else ()),
+            Trial(Proof.UNTESTED),
+            repairs_cause=step.removes_cause,
+            relation=Relation.FOLLOW_UP if step.is_follow_up else Relation.ALTERNATIVE,
+        )
 
-    def with_description(self, action: str, rows: Iterable[Row] = ()) -> Self:
-        """Return the fix with this line of action, and with `rows` before its existing notes."""
-        return replace(self, title=action, notes=(*rows, *self.notes))
+    # What the edits are.
+
+    @property
+    def codes(self) -> tuple[str, ...]:
+        """The code of each edit, which identifies its kind, such as "set-partition"."""
+        return tuple(edit.code for edit in self.edits)
+
+    @property
+    def remedy_kind(self) -> RemedyKind:
+        return self.stated_kind or remedy_kind_of(self.edits)
+
+    @property
+    def cost(self) -> Cost:
+        return max((edit.cost for edit in self.edits), default=Cost.REPAIRED)
+
+    @property
+    def manual_step(self) -> ManualStep | None:
+        """The first edit, if it is a step that cannot be simulated; otherwise None."""
+        return self.edits[0] if isinstance(self.edits[0], ManualStep) else None
+
+    @property
+    def all_edits(self) -> Edits:
+        """The edits, followed by any edits that the manual step stands for."""
+        return *self.edits, *(self.manual_step.edits if self.manual_step else ())
+
+    @property
+    def asks_for_more_input(self) -> bool:
+        """Whether the fix only tells the user to save objects that kschedx has not read."""
+        return self.manual_step is not None and self.manual_step.asks_for_more_input
+
+    @property
+    def needs_consent(self) -> bool:
+        """Whether the fix changes or evicts something that the workload's owner does not own."""
+        return bool(self.trial.evicts) or any(edit.approver for edit in self.edits)
+
+    # Its delivery.
+
+    @property
+    def steps(self) -> tuple[Step, ...]:
+        return self.delivery.steps
+
+    @property
+    def commands(self) -> tuple[str, ...]:
+        return self.delivery.commands
+
+    def with_steps(self, steps: Iterable[Step]) -> Self:
+        return self.with_delivery(steps=tuple(steps))
+
+    def with_delivery(self, **fields: Any) -> Self:
+        """Return the fix with other values for these fields of its `Delivery`."""
+        return replace(self, delivery=replace(self.delivery, **fields))
+
+    def for_manifests(self) -> Self:
+        return replace(self, delivery=self.delivery.for_manifests())
 
     def with_diffs_of(self, manifests: Mapping[ObjectName, Any]) -> Self:
         """Return the fix with diffs of the user's own manifests, for the objects that have one."""
-        diffs = [diff_of_manifest(diff, manifests) for diff in self.diffs]
-        new_by_old_lines = {old.row.lines: new for old, new in zip(self.diffs, diffs, strict=True)}
+        old_diffs = self.delivery.diffs
+        diffs = [diff_of_manifest(diff, manifests) for diff in old_diffs]
+        new_by_old_lines = {old.row.lines: new for old, new in zip(old_diffs, diffs, strict=True)}
         notes = []
         for row in self.notes:
             diff = new_by_old_lines.get(row.lines)
@@ -69,28 +189,113 @@ class Fix(FixFacts):
                 notes.append(row)
             elif diff.lines:
                 notes.append(replace(row, lines=diff.row.lines))
-        return replace(self, notes=tuple(notes), diffs=tuple(diff for diff in diffs if diff.lines))
+        fix = self.with_delivery(diffs=tuple(diff for diff in diffs if diff.lines))
+        return replace(fix, notes=tuple(notes))
 
-    @published
+    # Its trial.
+
+    @property
+    def outcome(self) -> Outcome | None:
+        return self.trial.outcome
+
+    @property
+    def is_simulated(self) -> bool:
+        return self.trial.proof is not Proof.UNTESTED
+
+    @property
+    def solves_problem(self) -> bool:
+        return self.trial.proof is Proof.SOLVES
+
+    @property
+    def is_partial(self) -> bool:
+        """Whether pods still wait in every order of events. The advice to wait may be so, too."""
+        return self.outcome is not None and Proof.of(self.outcome) is Proof.PARTIAL
+
+    @property
+    def counts_as_solution(self) -> bool:
+        """Whether the fix solves the problem, or repairs its cause without being shown to fail."""
+        if self.is_partial and self.remedy_kind is RemedyKind.WAIT:
+            return False  # the simulation shows that waiting does not end the problem
+        return self.solves_problem or (self.repairs_cause and self.trial.proof is not Proof.FAILS)
+
+    def losses(self, giving_back: Collection[ObjectName] = ()) -> Losses:
+        """Count the workloads that the fix harms.
+
+        The workloads in `giving_back` only return room that they have taken, and are not counted.
+        """
+        if self.remedy_kind is RemedyKind.WAIT:
+            return Losses()  # what happens anyway is not charged to a fix
+        short, down = self.trial.losses(giving_back)
+        if not giving_back:  # otherwise, a shrunk workload is taken to be one that gives room back
+            short += sum(edit.shrinks_other for edit in self.edits)
+        return Losses(short, down)
+
+    def with_trial(self, **fields: Any) -> Self:
+        """Return the fix with other values for these fields of its `Trial`."""
+        return replace(self, trial=replace(self.trial, **fields))
+
+    def with_price(self, **fields: Any) -> Self:
+        """Return the fix with other values for these fields of its trial's `Price`."""
+        return self.with_trial(price=replace(self.trial.price, **fields))
+
+    def with_outcome(self, outcome: Outcome | None) -> Self:
+        return replace(self, trial=self.trial.with_outcome(outcome))
+
+    def in_doubt(self) -> Self:
+        return replace(self, trial=self.trial.in_doubt())
+
+    def with_other_nodes(self, feasible: Sequence[str], pod: Pod, cluster: ClusterView) -> Self:
+        """Return the fix with `other_nodes` set, from the `feasible` nodes of the changed pod.
+
+        Nodes to which the pod's volumes could not be attached are left out.
+        """
+        excluded = {*self.trial.nodes, *unattachable_nodes(pod, feasible, cluster)}
+        return self.with_trial(other_nodes=tuple(name for name in feasible if name not in excluded))
+
+    def assessed(self) -> "Fix":
+        """Return the fix with its final trial, which is too costly for any but the card's fixes."""
+        return self if self.trial.is_final else self.context.assess(self).with_trial(is_final=True)
+
+    def with_harm(self, harm: str) -> Self:
+        """Return the fix with `harm` as the reason not to make it; unchanged if `harm` is empty."""
+        return replace(self, harm=harm) if harm else self
+
+    # Its words.
+
+    def with_rows(self, *rows: Row) -> Self:
+        return replace(self, notes=(*self.notes, *rows))
+
+    def with_description(self, action: str, rows: Iterable[Row] = ()) -> Self:
+        """Return the fix with this line of action, and with `rows` before its existing notes."""
+        return replace(self, title=action, notes=(*rows, *self.notes))
+
+    @property
     def is_detail(self) -> bool:
         """Whether only --details shows the fix."""
         return bool(self.rule)
 
-    @published
-    def ask(self) -> str:
-        """The people who must agree, such as "whoever runs the nodes".
+    @property
+    def statement_kind(self) -> StatementKind:
+        """What the fix rests on."""
+        return StatementKind.REPLAYED if self.is_simulated else StatementKind.TO_CHECK
 
-        Empty if the pod's owner can decide alone.
-        """
+    @property
+    def message(self) -> str:
+        """The edits in words, such as "uncordon n1"."""
+        return " and ".join(edit.message for edit in self.edits)
+
+    @property
+    def ask(self) -> str:
+        """The people who must agree, such as "whoever runs the nodes"; empty if nobody must."""
         people = {edit.approver for edit in self.edits if edit.approver}
-        if self.evicts:
-            people.add(f"the owner of {join_names(self.evicts)}")
+        if self.trial.evicts:
+            people.add(f"the owner of {join_names(self.trial.evicts)}")
         # Someone who is asked a question is named only once, together with the question.
         people -= {edit.approver for edit in self.edits if edit.question}
         questions = {f"{edit.approver} {edit.question}" for edit in self.edits if edit.question}
         return join_names(sorted(people | questions))
 
-    @published
+    @property
     def action(self) -> str:
         """What to do, in one line, such as "Uncordon n1"."""
         return self.title or capitalized(self.message)
@@ -98,11 +303,11 @@ class Fix(FixFacts):
     @property
     def action_after_others(self) -> str:
         """The line of action for a fix that is not the first, as in "Or uncordon n1"."""
-        if self.is_lasting_alternative:
+        if self.relation is Relation.LASTING:
             line = f"To keep that from coming back, {self.action_as_clause}"
             is_short = len(line.split()) <= _MAX_ACTION_WORDS
             return line if is_short else f"Lasting fix: {self.action_as_clause}"
-        word = "Also" if self.is_for_second_cause else "Or"
+        word = "Also" if self.relation is Relation.FOLLOW_UP else "Or"
         return f"{word} {self.action_as_clause}"
 
     @property
@@ -110,41 +315,43 @@ class Fix(FixFacts):
         """The line of action with a small first letter, for use inside a sentence."""
         return f"{self.action[:1].lower()}{self.action[1:]}"
 
-    @published
+    @property
     def rows(self) -> tuple[Row, ...]:
         """The rows below the action: what the fix achieves and costs, and its commands."""
         rows = self.notes
         # Without a title, the fix has not been described yet, so the step supplies its own rows.
-        if not self.title and isinstance(step := self.edits[0], ManualStep):
-            own_rows = step.tested_rows if self.replayed else step.untested_rows
+        if not self.title and (step := self.manual_step):
+            own_rows = step.tested_rows if self.is_simulated else step.untested_rows
             rows = (*own_rows, *rows, *step.diff_rows)
-        if len(self.diffs) > 1:
-            rows = tuple(with_each_diff_once(rows, self.diffs))
+        if len(self.delivery.diffs) > 1:
+            rows = tuple(with_each_diff_once(rows, self.delivery.diffs))
         hints = [row for step in self.steps if step.command for row in step.hints]
         commands = list(command_rows(self.steps))
-        if self.remedy_kind is RemedyKind.NEW_POOL and self.replayed and not is_one_line(commands):
+        creates_pool = self.remedy_kind is RemedyKind.NEW_POOL and self.is_simulated
+        if creates_pool and not is_one_line(commands):
             # Most pools are in Terraform, and these commands need values that must be looked up.
             hints = [row.as_detail() for row in hints]
             commands = [row.as_detail() for row in commands]
-        rows = (*rows, *lasts_rows(self.repetition, self.outcome), *hints)
+        rows = (*rows, *lasts_rows(self.trial.repetition, self.outcome), *hints)
         return *in_label_order(rows), *commands
 
-    @published
+    @property
     def result(self) -> str:
         """What the fix achieves, as its Result rows say it."""
         if results := [row.text for row in self.rows if row.label is Label.RESULT]:
             return ", ".join(results)
-        if not self.replayed:
+        if not self.is_simulated:
             return "not simulated"
         # A harmful fix is not printed with rows, so it has no Result row.
-        return f"fits {join_names(self.nodes, 'or')}" if self.nodes else "works in a simulation"
+        nodes = self.trial.nodes
+        return f"fits {join_names(nodes, 'or')}" if nodes else "works in a simulation"
 
-    @published
+    @property
     def warning(self) -> str:
         """A warning against this fix. Only destructive fixes that users may well try have one."""
         return self.title if self.harm else ""
 
-    @published
+    @property
     def sentences(self) -> tuple[str, ...]:
         """The action and the rows as plain lines, without commands and diffs."""
         rows = (replace(row, lines=()) for row in self.rows if row.label not in _COMMAND_LABELS)
@@ -173,122 +380,3 @@ class Fix(FixFacts):
         Commands that must wait for a step without a command are commented out.
         """
         return tuple(script(self.steps))
-
-
-class MoveOutcome(enum.StrEnum):
-    """How a search for pods to move has ended."""
-
-    FOUND = "found"
-    NONE = "none"
-    """The search has tried all its ways with up to five moves.
-
-    The scheduler places each moved pod.
-    """
-    LIMIT = "limit"
-    """The search has left out some ways, as at the work limit."""
-
-
-_WHY_NO_MOVES: Final[Mapping[MoveOutcome | None, str]] = {
-    MoveOutcome.NONE: (
-        "kschedx has tried all its ways to move up to five pods, and none makes room."
-    ),
-    MoveOutcome.LIMIT: "kschedx has not tried all ways to move pods, so one may exist.",
-}
-
-
-class RejectedFix(Record):
-    """Edits that were proposed, but that a rule has left out."""
-
-    message: str
-    """The edits in words, such as "uncordon n1"."""
-    rule: str
-    """The name of the rule that has left the edits out, such as "does-not-help"."""
-    reason: str
-    """What that rule says."""
-
-
-class Fixes(Record):
-    """The fixes that a search found, in the order in which to try them."""
-
-    items: tuple[Fix, ...] = ()
-    avoid: tuple[Fix, ...] = ()
-    """Fixes that would also work, but do harm."""
-    rejected: tuple[RejectedFix, ...] = ()
-    """One example of each kind of edits that a rule has left out."""
-    too_late_to_undo: Hidden[tuple[str, ...]] = ()
-    """The names of those whose change caused the problem, if undoing it no longer helps."""
-    shows_all: Hidden[bool] = False
-    """Whether to print even the fixes that normally need --details, as --all-fixes does."""
-    replays: int = 0
-    """Number of sets of edits that were replayed."""
-    limit_hit: bool = False
-    """Whether the search stopped at the work limit, so that other fixes may exist."""
-    moves: MoveOutcome | None = None
-    """How the search for pods to move has ended; null if there was none."""
-    tempting: tuple[str, ...] = ()
-    """Warnings against what people often try in such an incident, the worst first."""
-    check: tuple[Row, ...] = ()
-    """The Check rows that say where to look, if there is no fix."""
-
-    def with_diffs_of(self, manifests: Mapping[ObjectName, Any]) -> Self:
-        """Return the fixes with diffs of the user's own manifests."""
-        return replace(self, items=tuple(fix.with_diffs_of(manifests) for fix in self.items))
-
-    def with_check_if_empty(self, check: Check) -> Self:
-        """Return the fixes unchanged, or, if there are none, with `check` as the place to look.
-
-        A check whose command lacks the name of an object is left out.
-        """
-        is_useful = not (self.items or has_placeholder(check.command))
-        return replace(self, check=check.rows) if is_useful else self
-
-    @published
-    def message(self) -> str:
-        """The heading of the list of fixes. If the list is empty, it says why."""
-        if self.items:
-            return "What would help"
-        if self.avoid:
-            return "What would help: no safe fix found"
-        if self.replays:
-            return "What would help: nothing that was tried"
-        return "What would help: no fix is known for these causes"
-
-    @published
-    def why_no_way_back(self) -> str:
-        """The sentence that it is too late to take the culprit's change back; otherwise empty."""
-        if not self.too_late_to_undo:
-            return ""
-        who = join_names(self.too_late_to_undo, "or")
-        return f"Undoing the change of {who} is no longer enough (simulated)."
-
-    @property
-    def warnings(self) -> list[str]:
-        """The warnings against the destructive fixes that users often try."""
-        return [*self.tempting, *(fix.warning for fix in self.avoid if fix.warning)]
-
-    @property
-    def all_warnings(self) -> list[str]:
-        """The warnings against all harmful fixes, including those that users rarely try."""
-        return [*self.tempting, *(f"Do not {fix.message}: {fix.harm}." for fix in self.avoid)]
-
-    @property
-    def why_none(self) -> str:
-        """The sentence that tells the user that no fix was found, and why."""
-        if self.avoid:
-            return "kschedx found no safe fix."
-        if self.replays:
-            return "kschedx found no fix: none of the changes that it tried would help."
-        return "kschedx knows no fix for this."
-
-    @property
-    def why_no_moves(self) -> str:
-        """The sentence on a search for pods to move that has found none; otherwise empty."""
-        return _WHY_NO_MOVES.get(self.moves, "")
-
-
-def fix_by_number(fixes: Sequence[Fix], number: int) -> Fix:
-    """Return the fix with this number, counted from 1. Raise KschedxError if there is none."""
-    if number > len(fixes):
-        available = f"{len(fixes)} {inflect(len(fixes), 'fix', 'fixes')}"
-        raise KschedxError("no-such-fix", f"there is no fix {number}, only {available}")
-    return fixes[number - 1]

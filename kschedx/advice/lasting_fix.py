@@ -6,10 +6,10 @@ gives a `Repetition`. The card is the answer that is shown by default, with up t
 candidate (a possible fix) whose `rule` is set is not on the card, and only --details shows it.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.moves import HoldPods, MovePod
+from kschedx.advice.fix import Fix, Relation
 from kschedx.advice.repetition import Occasion, Repetition
 from kschedx.advice.trials.culprit import pods_in_its_place, takes_back_culprit
 from kschedx.advice.trials.facts import ProblemFacts
@@ -18,38 +18,33 @@ from kschedx.advice.trials.places import MAX_SHOWN
 from kschedx.base.record import replace
 from kschedx.base.work import Allowance, SearchKind
 
-Repeat = Callable[[Candidate], Repetition | None]
-"""Makes a fix and simulates the next rollout or drain. It returns None if the result is unknown."""
 
-
-def with_repetitions(
-    ordered: Sequence[Candidate], problem: ProblemFacts, repeat: Repeat
-) -> list[Candidate]:
+def with_repetitions(ordered: Sequence[Fix], problem: ProblemFacts) -> list[Fix]:
     """Return the candidates with their `repetition`, as far as that is worth simulating.
 
     If the first fix does not last, the first one that does is marked, and gets a place on the card.
     """
-    tested: list[Candidate] = []
+    tested: list[Fix] = []
     needs_lasting_fix = False
     for candidate in ordered:
         # A fix that is off the card only for lack of a place may still become the lasting fix.
         could_be_lasting_fix = needs_lasting_fix and candidate.rule in ("", NO_PLACE.name)
-        fix = candidate
-        if fix.repetition is None:
-            repetition = _find_repetition(
-                fix, problem, repeat, could_be_lasting_fix=could_be_lasting_fix
-            )
-            fix = replace(fix, repetition=repetition)
-        tested.append(replace(fix, is_lasting_alternative=could_be_lasting_fix and bool(fix.lasts)))
-        first_is_stopgap = tested[0].lasts is False
-        needs_lasting_fix = first_is_stopgap and not any(
-            other.is_lasting_alternative for other in tested
-        )
+        repetition = _find_repetition(candidate, problem, could_be_lasting_fix=could_be_lasting_fix)
+        fix = candidate.with_trial(repetition=repetition)
+        # The lasting fix gets onto the card, and so is assessed like the others there.
+        if could_be_lasting_fix and fix.trial.lasts and (final := fix.assessed()).solves_problem:
+            fix = replace(final, relation=Relation.LASTING)
+        tested.append(fix)
+        needs_lasting_fix = tested[0].trial.lasts is False and not any(map(_is_lasting, tested))
     return _put_lasting_fix_on_card(tested, problem)
 
 
+def _is_lasting(fix: Fix) -> bool:
+    return fix.relation is Relation.LASTING
+
+
 def _find_repetition(
-    candidate: Candidate, problem: ProblemFacts, repeat: Repeat, *, could_be_lasting_fix: bool
+    candidate: Fix, problem: ProblemFacts, *, could_be_lasting_fix: bool
 ) -> Repetition | None:
     """Return whether the problem comes back after the candidate; None if that is not known.
 
@@ -64,13 +59,13 @@ def _find_repetition(
         is_on_card and MovePod.code in candidate.codes
     )
     # Pods that get their room by preemption may do so again in each rollout.
-    may_evict_again = is_on_card and bool(candidate.evicts)
+    may_evict_again = is_on_card and bool(candidate.trial.evicts)
     is_worth_repeating = can_prove_lasting or is_temporary or may_evict_again
     repetition = None
-    if is_worth_repeating and candidate.complete and candidate.outcome:
+    if is_worth_repeating and candidate.solves_problem and candidate.outcome:
         # The block ends early, without a result, if the simulation uses up its share of the work.
         with Allowance(SearchKind.ROLLOUT_OF_FIX):
-            repetition = repeat(candidate)
+            repetition = candidate.context.repeat(candidate)
     if repetition and not repetition.lasts:
         # A fix that was only tested for its evictions may get stuck for a reason that is new.
         is_relapse = can_prove_lasting or is_temporary or _is_stuck_rollout_a_relapse(problem)
@@ -92,9 +87,9 @@ def _is_stuck_rollout_a_relapse(problem: ProblemFacts) -> bool:
     return problem.can_be_repeated or not (is_oversized or pods_in_its_place(problem))
 
 
-def _put_lasting_fix_on_card(tested: list[Candidate], problem: ProblemFacts) -> list[Candidate]:
+def _put_lasting_fix_on_card(tested: list[Fix], problem: ProblemFacts) -> list[Fix]:
     """Return the fixes with the lasting one on the card. On a full card, it replaces another."""
-    lasting = next((fix for fix in tested if fix.is_lasting_alternative and fix.rule), None)
+    lasting = next((fix for fix in tested if _is_lasting(fix) and fix.rule), None)
     if lasting is None:
         return tested
     card = [fix for fix in tested if not fix.rule]
@@ -104,7 +99,7 @@ def _put_lasting_fix_on_card(tested: list[Candidate], problem: ProblemFacts) -> 
         # second cause nor undoes the change that is to blame.
         displaced = min(
             reversed(card[1:]),
-            key=lambda fix: fix.is_for_second_cause or takes_back_culprit(fix, problem),
+            key=lambda fix: fix.relation is Relation.FOLLOW_UP or takes_back_culprit(fix, problem),
         )
         card.remove(displaced)
         details.insert(0, replace(displaced, rule=NO_PLACE.name))

@@ -13,7 +13,6 @@ the edit that `kschedx preempt` has found or was asked about, and None for other
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import Edit, PodEdit
 from kschedx.advice.edits.nodes import LabelNodes, NodeEdit
 from kschedx.advice.edits.other_request import LowerOtherRequest
@@ -21,6 +20,7 @@ from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.edits.rollback import CorrectChange
 from kschedx.advice.edits.workloads import RaiseQuota
+from kschedx.advice.fix import Fix
 from kschedx.advice.remedy_kinds import RemedyKind, Side
 from kschedx.advice.trials.culprit import (
     blamed_pods,
@@ -54,7 +54,7 @@ _TAKES_FROM_WORKLOAD: Final = (
 # rule for users.
 
 
-def _prefers_undoing_template(fix: Candidate, other: Candidate, problem: ProblemFacts) -> bool:
+def _prefers_undoing_template(fix: Fix, other: Fix, problem: ProblemFacts) -> bool:
     """If the pod's new template is to blame, undoing it comes before changing nodes or others."""
     suspect = problem.culprit.sole_suspect if problem.culprit else None
     undoes_revision = (
@@ -64,7 +64,7 @@ def _prefers_undoing_template(fix: Candidate, other: Candidate, problem: Problem
     if not (undoes_revision or undoes_planned_change):
         return False
     changes_nodes = any(isinstance(edit, NodeEdit | LabelNodes) for edit in other.edits)
-    disturbs_other_pods = other.remedy_kind.side is Side.NEIGHBOURS or bool(other.evicts)
+    disturbs_other_pods = other.remedy_kind.side is Side.NEIGHBOURS or bool(other.trial.evicts)
     return disturbs_other_pods or changes_nodes or other.remedy_kind in _BUYS_MACHINES
 
 
@@ -77,7 +77,7 @@ def _touches_only_changed_fields(edit: Edit, problem: ProblemFacts) -> bool:
     return edit.apply_to_pod(earlier) == earlier
 
 
-def _prefers_higher_priority(fix: Candidate, _: Candidate, problem: ProblemFacts) -> bool:
+def _prefers_higher_priority(fix: Fix, _: Fix, problem: ProblemFacts) -> bool:
     """If another pod took the place, or a DaemonSet's pod lacks room, a priority comes first.
 
     That does not hold if it needs a new class above the class of the other pod, or if the
@@ -88,7 +88,7 @@ def _prefers_higher_priority(fix: Candidate, _: Candidate, problem: ProblemFacts
     if not isinstance(edit, RaisePriority) or len(fix.edits) > 1 or outbids(edit, competitors):
         return False
     loses_bare_pod = any(
-        effect.is_harmed and effect.workload.kind == BARE_POD for effect in fix.effects
+        effect.is_harmed and effect.workload.kind == BARE_POD for effect in fix.trial.effects
     )
     if problem.is_daemon_without_room:
         return bool(competitors) or not loses_bare_pod
@@ -97,14 +97,14 @@ def _prefers_higher_priority(fix: Candidate, _: Candidate, problem: ProblemFacts
     return bool(competitors) and not (is_asked_for and passes_shortage_on(fix, problem))
 
 
-def _prefers_giving_room_back(fix: Candidate, other: Candidate, problem: ProblemFacts) -> bool:
+def _prefers_giving_room_back(fix: Fix, other: Fix, problem: ProblemFacts) -> bool:
     """If another workload can give back room that it gained or leaves unused, nodes come later."""
     gives_back = bool(blamed_pods(problem)) and takes_back_culprit(fix, problem)
     gives_back |= LowerOtherRequest.code in fix.codes
     return gives_back and other.remedy_kind in _BUYS_MACHINES and not any(losses_of(fix, problem))
 
 
-def _prefers_strategy(fix: Candidate, other: Candidate, problem: ProblemFacts) -> bool:
+def _prefers_strategy(fix: Fix, other: Fix, problem: ProblemFacts) -> bool:
     """If a rollout blocks only itself, the strategy comes first, even with a short downtime.
 
     But raising a quota comes before changing the strategy.
@@ -117,9 +117,7 @@ def _prefers_strategy(fix: Candidate, other: Candidate, problem: ProblemFacts) -
     return problem.waits_for_old_pods and only_changes_strategy
 
 
-def _prefers_keeping_workload_intact(
-    fix: Candidate, other: Candidate, problem: ProblemFacts
-) -> bool:
+def _prefers_keeping_workload_intact(fix: Fix, other: Fix, problem: ProblemFacts) -> bool:
     """If another object is to blame, giving up a request, a replica or a rule comes last."""
     is_victim = problem.culprit is not None and not problem.culprit.is_own
     return is_victim and _takes_from_workload(other) and not _takes_from_workload(fix)
@@ -138,7 +136,7 @@ Their docstrings are printed in docs/fixes.md.
 """
 
 
-def sort_candidates(candidates: Iterable[Candidate], problem: ProblemFacts) -> list[Candidate]:
+def sort_candidates(candidates: Iterable[Fix], problem: ProblemFacts) -> list[Fix]:
     """Sort by `sort_key`, and then let each of PREFERENCES move candidates forward."""
     ordered = sorted(candidates, key=lambda candidate: sort_key(candidate, problem))
     # The first preference is applied last, so that it has the last word.
@@ -153,20 +151,20 @@ def sort_candidates(candidates: Iterable[Candidate], problem: ProblemFacts) -> l
     return ordered
 
 
-def sort_key(candidate: Candidate, problem: ProblemFacts) -> tuple[float, ...]:
+def sort_key(candidate: Fix, problem: ProblemFacts) -> tuple[float, ...]:
     """Sort by what was asked for, by reaching the goal, by losses, by kind, and then by size."""
     if rank := _rank_by_user_intent(candidate, problem):
         return (-rank,)  # before all other keys, which start with 0 or 1
     # Of the fixes that fall short, those that place more pods come first. A step that only saves
     # more input for kschedx comes after all of them.
-    progress = -1 if candidate.asks_for_more_input else candidate.placed_count or 0
-    goal = (0, 0) if candidate.reaches_goal else (1, -progress)
-    edit_count = len(candidate.edits) + len(candidate.parts)
-    size = edit_count, len(candidate.evicts), sum(edit.size for edit in candidate.edits)
+    progress = -1 if candidate.asks_for_more_input else candidate.trial.placed_count or 0
+    goal = (0, 0) if candidate.counts_as_solution else (1, -progress)
+    edit_count = len(candidate.edits) + len(candidate.delivery.also_in)
+    size = edit_count, len(candidate.trial.evicts), sum(edit.size for edit in candidate.edits)
     return *goal, *losses_of(candidate, problem), candidate.remedy_kind, *size
 
 
-def corrects_mistake(candidate: Candidate) -> bool:
+def corrects_mistake(candidate: Fix) -> bool:
     """Return whether the candidate corrects a mistake in the change that the user plans.
 
     The mistake is a wrong name or value, or the deletion of an object that is still needed.
@@ -174,13 +172,15 @@ def corrects_mistake(candidate: Candidate) -> bool:
     return isinstance(candidate.edits[0], CorrectChange) and candidate.edits[0].corrects_misspelling
 
 
-def _rank_by_user_intent(candidate: Candidate, problem: ProblemFacts) -> int:
+def _rank_by_user_intent(candidate: Fix, problem: ProblemFacts) -> int:
     """Return 2 for a fix that the user asked for or meant, 1 for a correction, and otherwise 0.
 
     The user of the `preempt` command asks for a priority, but not for one that only moves the
     outage to other workloads.
     """
-    is_meant = candidate.keeps_purpose and not (candidate.drawbacks or candidate.evicts)
+    is_meant = candidate.keeps_purpose and not (
+        candidate.trial.price.drawbacks or candidate.trial.evicts
+    )
     is_asked = candidate.edits == (problem.asked_priority,)
     if is_meant or (is_asked and not passes_shortage_on(candidate, problem)):
         return 2
@@ -188,14 +188,14 @@ def _rank_by_user_intent(candidate: Candidate, problem: ProblemFacts) -> int:
 
 
 def _places_within_reach(
-    candidate: Candidate, before: Sequence[Candidate], problem: ProblemFacts
+    candidate: Fix, before: Sequence[Fix], problem: ProblemFacts
 ) -> Iterator[int]:
     """Yield the indexes in `before` that the candidate may move forward to, the nearest first.
 
     It passes no fix of the kinds in `_NEVER_PASSED`, and none that the user asked for or meant. A
     candidate that breaks a rule, or does not solve the problem, may not move at all.
     """
-    if candidate.rule or not candidate.reaches_goal:
+    if candidate.rule or not candidate.counts_as_solution:
         return
     for place, other in reversed(list(enumerate(before))):
         if other.remedy_kind in _NEVER_PASSED or _rank_by_user_intent(other, problem):
@@ -203,7 +203,7 @@ def _places_within_reach(
         yield place
 
 
-def _takes_from_workload(candidate: Candidate) -> bool:
+def _takes_from_workload(candidate: Fix) -> bool:
     """Return whether the fix gives up a request, a replica or a rule that the workload ran with."""
     for edit in candidate.edits:
         if isinstance(edit, LowerRequest) and edit.replaces_default:

@@ -8,16 +8,16 @@ default. The others are "details", which only --details shows.
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.cut import order_and_fill_card
 from kschedx.advice.edits.manual import ManualStep
-from kschedx.advice.fix import LONGER_SEARCH, Fix, Fixes
+from kschedx.advice.fix import Fix, FixContext
+from kschedx.advice.fixes import LONGER_SEARCH, Fixes
 from kschedx.advice.lasting_fix import with_repetitions
 from kschedx.advice.order import sort_candidates
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.repetition import Repetition
 from kschedx.advice.rules import FIX_RULES
 from kschedx.advice.trials.facts import ProblemFacts
+from kschedx.advice.trials.places import MAX_SHOWN
 from kschedx.advice.trials.review import Review
 from kschedx.base.record import Record, cached_property, replace
 
@@ -28,44 +28,30 @@ class AdviceProblem(Record, dict=True):
     It is either the cause of a Pending pod or a risk of a planned change.
     """
 
+    @property
+    def shown_count(self) -> int:
+        """The number of fixes that the answer shows, and that are therefore assessed."""
+        return MAX_SHOWN
+
     @cached_property
     def facts(self) -> ProblemFacts:
         """What the rules and the order of fixes need to know about the problem."""
         return ProblemFacts()
 
-    def propose(self, review: Review) -> Iterable[Candidate]:
-        """Yield candidates in any order.
+    def propose(self, review: Review) -> Iterable[Fix]:
+        """Yield candidates in any order, each with its context.
 
         Before each simulation, a search asks `review` whether a rule would drop the candidate
         anyway.
         """
         raise NotImplementedError
 
-    def propose_more(self, review: Review, known: Sequence[Candidate]) -> Iterable[Candidate]:
+    def propose_more(self, review: Review, known: Sequence[Fix]) -> Iterable[Fix]:
         """Yield the candidates that the longer search of --all-fixes adds to the `known` ones.
 
         They never get a place on the card.
         """
         return ()
-
-    def simulate(self, candidate: Candidate) -> Candidate:
-        """Return the candidate with its steps, outcome and price, if `propose` left them out."""
-        return candidate
-
-    def works_in_all_orders(self, candidate: Candidate, place: int) -> bool:
-        """Return whether the candidate works in all orders of events.
-
-        `place` is the index that the candidate would have on the card.
-        """
-        return True
-
-    def repeat(self, candidate: Candidate) -> Repetition | None:
-        """Make the fix, and simulate again what led to the problem; None if that is unknown."""
-        return None
-
-    def word(self, candidate: Candidate) -> Fix:
-        """Return the candidate as a fix, with its text. A harmful one gets a warning against it."""
-        return Fix.of(candidate)
 
     def with_remarks(self, fixes: Fixes) -> Fixes:
         """Return `fixes` with further remarks, such as where to look if there is no fix."""
@@ -76,31 +62,26 @@ def advise(problem: AdviceProblem) -> Fixes:
     """Return the fixes of a problem: those for the card in their order, and then the details."""
     review = Review(FIX_RULES, problem.facts)
     proposed = list(problem.propose(review))
-    promising = [
-        candidate
-        for candidate in proposed
-        if not candidate.harm and review.is_worth_simulating(candidate)
-    ]
-    simulated = map(problem.simulate, promising)
-    accepted = review.apply_rules(simulated)
-    ordered = order_and_fill_card(accepted, review, problem.works_in_all_orders)
+    promising = [fix for fix in proposed if not fix.harm and review.is_worth_simulating(fix)]
+    accepted = review.apply_rules(fix.context.deliver(fix) for fix in promising)
+    ordered = order_and_fill_card(accepted, review, problem.shown_count)
 
     # The longer search runs after the card is filled, so that --all-fixes does not change the card.
     proposed_later = list(problem.propose_more(review, promising))
     accepted_later = review.apply_rules(
-        problem.simulate(candidate) for candidate in proposed_later if not candidate.harm
+        fix.context.deliver(fix) for fix in proposed_later if not fix.harm
     )
     for candidate in sort_candidates(accepted_later, review.problem):
         ordered.append(replace(candidate, rule=LONGER_SEARCH))
-    ordered = with_repetitions(ordered, review.problem, problem.repeat)
+    ordered = with_repetitions(ordered, review.problem)
 
     # One warning is enough for each combination of kinds of edits.
     harmful = {
         candidate.codes: candidate for candidate in (*proposed, *proposed_later) if candidate.harm
     }
     fixes = Fixes(
-        items=tuple(map(problem.word, ordered)),
-        avoid=tuple(map(problem.word, harmful.values())),
+        items=tuple(map(_described, ordered)),
+        avoid=tuple(map(_described, harmful.values())),
         rejected=review.rejected_beside(ordered),
         too_late_to_undo=tuple(dict.fromkeys(review.undone_in_vain)),
         replays=review.replays,
@@ -110,19 +91,24 @@ def advise(problem: AdviceProblem) -> Fixes:
     return problem.with_remarks(fixes)
 
 
+def _described(fix: Fix) -> Fix:
+    """Return the fix with its text, and without the simulations that its context holds."""
+    return replace(fix.context.describe(fix), context=FixContext())
+
+
 class ManualProblem(AdviceProblem):
     """A problem that needs no search, because the caller already knows its few candidates."""
 
-    candidates: Sequence[Candidate | ManualStep]
+    candidates: Sequence[Fix | ManualStep]
     known: ProblemFacts = ProblemFacts()
 
     @cached_property
     def facts(self) -> ProblemFacts:
         return self.known
 
-    def propose(self, review: Review) -> Iterator[Candidate]:
+    def propose(self, review: Review) -> Iterator[Fix]:
         for item in self.candidates:
-            yield Candidate.of_manual_step(item) if isinstance(item, ManualStep) else item
+            yield Fix.of_manual_step(item) if isinstance(item, ManualStep) else item
 
 
 def single_manual_fix(action: str, result: str, kind: RemedyKind = RemedyKind.CORRECT_VALUE) -> Fix:

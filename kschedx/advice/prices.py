@@ -6,12 +6,15 @@ rollout, the number of Ready pods may drop for a time, which is called a dip.
 
 from collections.abc import Sequence
 
-from kschedx.advice.candidate import Candidate, steps_for_edits
+from kschedx.advice.commands.edit_steps import steps_for_edits
 from kschedx.advice.commands.node_commands import refine_kind_by_pools
+from kschedx.advice.delivery import Delivery
 from kschedx.advice.edits.cloud_pools import remedy_kind_in_cluster
 from kschedx.advice.edits.edit import Edit, Wording, apply_to_workload
 from kschedx.advice.edits.manual import ManualStep
+from kschedx.advice.fix import Fix
 from kschedx.advice.harm import may_stop_serving, prices_of
+from kschedx.advice.trial import Losses
 from kschedx.base.record import Record, replace
 from kschedx.diagnosis.rows.outcomes import Dip
 from kschedx.model.cluster.ownership import ordinal_of, pods_of, rollable_owner
@@ -49,7 +52,7 @@ def estimate_restart(edits: Sequence[Edit], wording: Wording) -> RestartPrice:
     return RestartPrice(changes_template and bool(placed), dip if lowest < ready else None)
 
 
-def with_price(candidate: Candidate, wording: Wording) -> Candidate:
+def with_price(candidate: Fix, wording: Wording) -> Fix:
     """Return the candidate with its steps, its kind, and the costs that its outcome lacks.
 
     `wording` has the pending pod, its cluster, and the outcome without any fix (`baseline`).
@@ -61,9 +64,11 @@ def with_price(candidate: Candidate, wording: Wording) -> Candidate:
             return candidate
         if not manual_step.edits:
             restart = estimate_restart((manual_step,), wording)
-            return replace(candidate, dips=(restart.dip,) if restart.dip else ())
+            return candidate.with_price(dips=(restart.dip,) if restart.dip else ())
         # The step's change is known as edits, which are priced like any others.
-        candidate = replace(candidate, edits=manual_step.edits, steps=(), source_step=manual_step)
+        candidate = replace(
+            candidate, edits=manual_step.edits, delivery=Delivery(), source_step=manual_step
+        )
 
     edits = candidate.edits
     dip = None
@@ -72,27 +77,21 @@ def with_price(candidate: Candidate, wording: Wording) -> Candidate:
     elif not wording.new or any(edit.changes_strategy for edit in edits):
         # A new template is rolled out anyway, so its dip is the fix's only if the strategy changes.
         dip = estimate_restart(edits, wording).dip
-    new_dips = (dip,) if dip else ()
     if wording.baseline:
-        candidate = candidate.with_baseline_harm(wording.baseline.effects)
+        candidate = replace(
+            candidate, trial=candidate.trial.compared_with(wording.baseline.effects)
+        )
+    price = candidate.trial.price
     edit_drawbacks = (text for edit in edits for text in edit.drawbacks(pod))
-    return replace(
-        candidate,
-        steps=candidate.steps or steps_for_edits(edits, pod, cluster),
-        stated_kind=refine_kind_by_pools(
-            candidate.stated_kind or remedy_kind_in_cluster(edits, cluster), edits, wording
-        ),
-        dips=candidate.dips or new_dips,
-        drawbacks=(*candidate.drawbacks, *prices_of(edits, pod, cluster), *edit_drawbacks),
-        may_stop_serving=may_stop_serving(edits, pod, cluster),
-        leaves_data=any(any(edit.lost_data(pod)) for edit in edits),
+    drawbacks = *price.drawbacks, *prices_of(edits, pod, cluster), *edit_drawbacks
+    leaves_data = any(any(edit.lost_data(pod)) for edit in edits)
+    candidate = candidate.with_price(
+        dips=price.dips or ((dip,) if dip else ()),
+        drawbacks=tuple(dict.fromkeys(drawbacks)),
+        own_losses=Losses(int(leaves_data), int(may_stop_serving(edits, pod, cluster))),
     )
-
-
-def with_price_and_context(candidate: Candidate, wording: Wording) -> Candidate:
-    """Price a candidate that is for a particular pod, and keep `wording` to describe it later.
-
-    A harmful candidate is never offered, and so needs no price.
-    """
-    priced = candidate if candidate.harm else with_price(candidate, wording)
-    return replace(priced, context=wording)
+    kind = candidate.stated_kind or remedy_kind_in_cluster(edits, cluster)
+    return replace(
+        candidate.with_steps(candidate.steps or steps_for_edits(edits, pod, cluster)),
+        stated_kind=refine_kind_by_pools(kind, edits, wording),
+    )

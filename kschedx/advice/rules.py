@@ -15,7 +15,6 @@ from functools import partial
 from typing import Final
 
 from kschedx.advice import called_for
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.drains import AddReplicaForDrain
 from kschedx.advice.edits.edit import Edit, Step
@@ -23,7 +22,8 @@ from kschedx.advice.edits.nodes import LabelNode, LabelNodes
 from kschedx.advice.edits.placement import AddToleration
 from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.edits.workloads import SetStrategy
-from kschedx.advice.fix import LONGER_SEARCH
+from kschedx.advice.fix import Fix
+from kschedx.advice.fixes import LONGER_SEARCH
 from kschedx.advice.order import corrects_mistake
 from kschedx.advice.remedies.diagnosis_steps import conditions
 from kschedx.advice.remedies.diagnosis_steps.unknown_fields import is_certain
@@ -50,6 +50,7 @@ from kschedx.advice.remedies.relax_node_rules import (
 from kschedx.advice.remedies.roll_back import rolls_back_blameless_revision, rolls_back_in_vain
 from kschedx.advice.remedies.scale_down_neighbour import stops_other_workload
 from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.advice.trial import Proof
 from kschedx.advice.trials.culprit import (
     losses_of,
     removes_safeguard,
@@ -65,7 +66,6 @@ from kschedx.advice.trials.fix_rule import (
     NO_BETTER,
     NO_PLACE,
     ONLY_MOVES,
-    OTHER_ORDER,
     TOO_COSTLY,
     FixRule,
 )
@@ -77,24 +77,24 @@ _MANY_WORKLOADS: Final = 8
 """A fix that leaves this many workloads with the same risk is partial, even if none is better."""
 
 
-def _helps_only_some(candidate: Candidate, problem: ProblemFacts) -> bool:
+def _helps_only_some(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether the candidate leaves pods or workloads with the problem.
 
     Unless it leaves very many, that counts only if another candidate solves the whole problem.
     """
-    if candidate.still_at_risk >= _MANY_WORKLOADS:
+    if candidate.trial.still_at_risk >= _MANY_WORKLOADS:
         return True
     is_asked_for = candidate.edits == (problem.asked_priority,)
-    working = [other for other in problem.others if other.complete and not other.rule]
-    if candidate.still_at_risk:
+    working = [other for other in problem.others if other.solves_problem and not other.rule]
+    if candidate.trial.still_at_risk:
         for other in working:
             is_kind_as_good = other.remedy_kind <= candidate.remedy_kind  # lower is preferred
-            if is_kind_as_good and not (other.still_at_risk or any(other.losses())):
+            if is_kind_as_good and not (other.trial.still_at_risk or any(other.losses())):
                 return True
     return candidate.is_partial and not is_asked_for and any(working)
 
 
-def _depends_on_unknown_field(candidate: Candidate, problem: ProblemFacts) -> bool:
+def _depends_on_unknown_field(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether a field that the input lacks could keep the candidate from working."""
     evidence = problem.investigation.evidence if problem.investigation else None
     if evidence is None or not evidence.snapshot.unknown:
@@ -102,7 +102,7 @@ def _depends_on_unknown_field(candidate: Candidate, problem: ProblemFacts) -> bo
     return not is_certain(candidate, evidence)
 
 
-def _runs_exclusive_app_twice(candidate: Candidate, problem: ProblemFacts) -> bool:
+def _runs_exclusive_app_twice(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether the candidate adds a pod to a workload that must have its volume to itself.
 
     A surge in a rollout does that, and so does an extra replica for a drain.
@@ -116,7 +116,7 @@ def _runs_exclusive_app_twice(candidate: Candidate, problem: ProblemFacts) -> bo
     return False
 
 
-def _repeats_correction(candidate: Candidate, problem: ProblemFacts) -> bool:
+def _repeats_correction(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether the candidate is a correction, and another corrects the change itself."""
     if corrects_mistake(candidate):
         return False
@@ -124,14 +124,14 @@ def _repeats_correction(candidate: Candidate, problem: ProblemFacts) -> bool:
     if any(_repeats_patches(candidate, correction) for correction in corrections):
         return True
     corrects = any(edit.corrects_misspelling for edit in candidate.edits)
-    if not candidate.replayed:
+    if not candidate.is_simulated:
         corrects = candidate.remedy_kind in (RemedyKind.CORRECT_VALUE, RemedyKind.ROLLBACK)
     return corrects and bool(corrections) and not candidate.keeps_purpose
 
 
-def _repeats_patches(first: Candidate, second: Candidate) -> bool:
+def _repeats_patches(first: Fix, second: Fix) -> bool:
     """Return whether each step of `first` is a patch that `second` makes too."""
-    steps = [step for fix in (first, *first.parts) for step in fix.steps]
+    steps = [step for step in first.steps if step.edit]
     made = [_written_fields(step) for step in second.steps]
     return bool(steps) and all(step.patch and _written_fields(step) in made for step in steps)
 
@@ -143,14 +143,16 @@ def _written_fields(step: Step) -> tuple[object, ...]:
     return target, {operation["path"]: operation.get("value") for operation in writes}
 
 
-def _works_around_mistake(candidate: Candidate, problem: ProblemFacts) -> bool:
+def _works_around_mistake(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether the candidate accommodates a wrong value that another fix corrects.
 
     An example is giving a node the misspelt label that the pod selects.
     """
     for other in problem.others:
         is_correction = (
-            other.complete and other.edits[0].corrects_misspelling and not corrects_mistake(other)
+            other.solves_problem
+            and other.edits[0].corrects_misspelling
+            and not corrects_mistake(other)
         )
         if not is_correction:
             continue
@@ -170,46 +172,46 @@ def _provides_value(edit: Edit) -> bool:
     return isinstance(edit, LabelNode | LabelNodes)
 
 
-def _only_inspects_refusal(candidate: Candidate, problem: ProblemFacts) -> bool:
+def _only_inspects_refusal(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether the API server refuses the change, and the candidate changes nothing."""
     step = candidate.manual_step
     return problem.is_refusal and step is not None and not step.changes
 
 
-def has_needless_edit(candidate: Candidate, problem: ProblemFacts) -> bool:
+def has_needless_edit(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether another candidate is as good with only some of this candidate's edits."""
     for other in problem.others:
         if len(other.edits) >= len(candidate.edits):
             continue
         is_subset = set(other.edits) < set(candidate.edits)
-        helps_as_much = is_subset and other.complete >= candidate.complete
+        helps_as_much = is_subset and other.solves_problem >= candidate.solves_problem
         if helps_as_much and other.losses() <= candidate.losses():
             return True
     return False
 
 
-def _is_mildest_raised_limit(candidate: Candidate, problem: ProblemFacts) -> bool:
+def _is_mildest_raised_limit(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether the candidate raises the limit that is the cause, and no repair is milder.
 
     Users raise a full quota anyway, so they need to see the harm of that.
     """
     raises_limit = candidate.remedy_kind is RemedyKind.RAISE_LIMIT
-    if not (raises_limit and candidate.complete and candidate.repairs_cause):
+    if not (raises_limit and candidate.solves_problem and candidate.repairs_cause):
         return False
     losses = losses_of(candidate, problem)
     return not any(
-        other.complete and other.repairs_cause and losses_of(other, problem) < losses
+        other.solves_problem and other.repairs_cause and losses_of(other, problem) < losses
         for other in problem.others
         if not other.rule
     )
 
 
-def _is_last_resort(candidate: Candidate, problem: ProblemFacts) -> bool:
+def _is_last_resort(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether the candidate leaves a workload short of pods, or loses data.
 
     Downtime counts too, if the simulation could not tell whether the candidate helps.
     """
-    is_priority = candidate.complete and isinstance(candidate.edits[0], RaisePriority)
+    is_priority = candidate.solves_problem and isinstance(candidate.edits[0], RaisePriority)
     # Undoing the change that is to blame may cost pods, and a priority has rules of its own.
     if takes_back_culprit(candidate, problem) or (is_priority and problem.pod):
         return False
@@ -219,15 +221,17 @@ def _is_last_resort(candidate: Candidate, problem: ProblemFacts) -> bool:
         return False
     losses = losses_of(candidate, problem)
     kind = candidate.remedy_kind
-    is_doubtful = candidate.replayed and not (candidate.reaches_goal or candidate.is_partial)
+    is_doubtful = candidate.is_simulated and not (
+        candidate.counts_as_solution or candidate.is_partial
+    )
     # Harm that happens anyway is excused, unless more of the same remedy prevents it.
     same_remedies = (
         other
         for other in problem.others
-        if other.complete and set(other.codes) == set(candidate.codes)
+        if other.solves_problem and set(other.codes) == set(candidate.codes)
     )
     is_avoidable = any(not (other.rule or other.losses().short) for other in same_remedies)
-    excused_count = 0 if is_avoidable else candidate.short_anyway
+    excused_count = 0 if is_avoidable else candidate.trial.price.short_anyway
     return (
         losses.short > excused_count
         or (kind is RemedyKind.LOSE_DATA and not candidate.repairs_cause)
@@ -416,10 +420,14 @@ FIX_RULES: Final = (
     FixRule(
         "undone-by-helm",
         "Helm would undo a patch, and no value of the chart is known to make it.",
-        lambda candidate, _: candidate.is_undone_by_helm,
+        lambda candidate, _: candidate.delivery.is_undone_by_helm,
         keeps_detail=True,
     ),
-    OTHER_ORDER,
+    FixRule(
+        "other-order",
+        "It fails if the events come in another order.",
+        lambda candidate, _: candidate.trial.proof is Proof.DEPENDS_ON_ORDER,
+    ),
     # Law 4: the fix respects a deliberate setting of the workload.
     _before_simulation(
         "respects-a-choice",
@@ -430,7 +438,7 @@ FIX_RULES: Final = (
     FixRule(
         "keeps-the-purpose",
         "It removes the risk only because the change is then refused.",
-        lambda candidate, _: candidate.gets_change_refused,
+        lambda candidate, _: candidate.trial.proof is Proof.DEFEATS_CHANGE,
     ),
     # Law 6: a wrong value is corrected, and not worked around.
     _before_simulation(

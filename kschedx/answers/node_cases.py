@@ -115,7 +115,7 @@ class Case(Record):
                     if with_fixes and fix is None:
                         fix = first_fix(stage, risk)
                 # If a single edit lets the whole drain complete, it fixes the later blockers too.
-                if blocks and fix and fix.complete and len(fix.edits) == 1:
+                if blocks and fix and fix.solves_problem and len(fix.edits) == 1:
                     fix_for_all_blockers = fix
                 entries[key] = replace(entries[key], risk=risk_with_cause, option=fix)
             if not remaining_keys:

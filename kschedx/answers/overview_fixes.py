@@ -84,8 +84,8 @@ def _with_fix(row: OverviewRow, full_answer: WhyReport, replays: AllReplays) -> 
     row = replace(row, fix=next(iter(fixes), None))
     if len(row.owners) <= 1:
         return row
-    helpful = next((fix for fix in fixes if fix.replayed or fix.repairs_cause), None)
-    if helpful is None or not helpful.replayed:
+    helpful = next((fix for fix in fixes if fix.is_simulated or fix.repairs_cause), None)
+    if helpful is None or not helpful.is_simulated:
         return row
     pods = pods_of_row(row, replays.snapshot)
     if not pods:

@@ -148,7 +148,7 @@ def _why_group(
     if question.with_fixes and (step := gang_step(explanation)):
         fixes = advise(ManualProblem([step]))
     elif question.with_fixes and explanation.state.finding:  # The group is blocked.
-        from kschedx.advice.problems.edit_problem import SolverProblem
+        from kschedx.advice.problems.solver import SolverProblem
         from kschedx.advice.remedies.queues.pod_groups import GroupSolver
         from kschedx.advice.wording.fixes import wording_for
 

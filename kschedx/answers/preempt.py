@@ -11,10 +11,10 @@ higher ones are tried, and the lowest that helps is offered as a fix.
 from collections.abc import Sequence
 from typing import Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import Wording
 from kschedx.advice.edits.priority import RaisePriority, priority_edit
-from kschedx.advice.fix import Fixes
+from kschedx.advice.fix import Fix
+from kschedx.advice.fixes import Fixes
 from kschedx.advice.pipeline import advise
 from kschedx.advice.problems.pod import PodProblem
 from kschedx.advice.trials.culprit import workloads_left_short
@@ -239,19 +239,19 @@ def _investigate(attempt: Attempt, trials: PriorityTrials, *, with_fixes: bool) 
     return investigate(trials.replay.evidence(trials.pod, with_remedies=with_fixes))
 
 
-def _priority_fix(edit: RaisePriority, report: PreemptReport, trials: PriorityTrials) -> Candidate:
+def _priority_fix(edit: RaisePriority, report: PreemptReport, trials: PriorityTrials) -> Fix:
     """Return the candidate fix that raises the priority, with its simulated outcome or victims."""
-    fix = Candidate((edit,))
+    fix = Fix((edit,))
     higher = report.higher_priority
     if higher is not None or report.is_class_assumed:
         # The report already has the results for this priority.
-        fix = replace(fix, nodes=(higher.node,) if higher else report.nominated[:1])
+        fix = fix.with_trial(nodes=(higher.node,) if higher else report.nominated[:1])
         outcome = report.outcome_of_evictions
     else:
         outcome = trials.outcome(edit)
     if outcome is not None:
         return fix.with_outcome(outcome)
-    return replace(fix, dry_run_victims=tuple(victim.pod.key for victim in report.victims))
+    return fix.with_price(victims=tuple(victim.pod.key for victim in report.victims))
 
 
 def _preempt_in_kueue(

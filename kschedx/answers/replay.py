@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable, Sequence
 from itertools import islice
 from typing import TYPE_CHECKING, Final, TypeVar
 
-from kschedx.advice.fix import Fixes
+from kschedx.advice.fixes import Fixes
 from kschedx.advice.pipeline import advise
 from kschedx.advice.problems.pod import PodProblem
 from kschedx.advice.remedies.autoscaler.pools import pool_fixes, with_pool_fixes

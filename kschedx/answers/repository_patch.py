@@ -94,7 +94,7 @@ def _why_not_patchable(wanted: _FindingToFix) -> str:
     if not wanted.finding.fixes:
         return "no fix is known"
     fix = wanted.finding.fixes[0]
-    if fix.has_price:
+    if fix.trial.has_price:
         return "fix 1 does harm, so a person has to decide"
     if wish_of_first_fix(wanted.finding, wanted.cluster, findings=()) is None:
         return "fix 1 is a manual step, or changes more than these manifests"

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from kschedx.advice.fix import Fixes
+from kschedx.advice.fixes import Fixes
 from kschedx.advice.pipeline import ManualProblem, advise
 from kschedx.advice.remedies.diagnosis_steps.proposals import Proposals
 from kschedx.answers.replay import AllReplays

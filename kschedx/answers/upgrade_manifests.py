@@ -10,7 +10,6 @@ is new, and its `rollable` is None for a kind without rollouts.
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.fix import Fix
 from kschedx.advice.problems.refusal_message import refusal_message
 from kschedx.advice.remedies.corrections.refused_fields import refusals_with_fixes
@@ -333,7 +332,7 @@ def _scaling_rows(plan: ApplyPlan, simulated: Sequence[Rollable]) -> Iterator[Ro
             yield Row(Label.WHY, scaling.cause)
         if scaling.drops and scaling.reset:
             step = step_against_replicas_reset(scaling.reset)
-            yield Row(Label.FIX, Fix.of(Candidate.of_manual_step(step)).action_as_clause)
+            yield Row(Label.FIX, Fix.of_manual_step(step).action_as_clause)
             yield from (Row(Label.FIX, row.text) for row in step.notes)
         uses_autoscaled_replicas = simulated_replicas.get(target.owner) == scaling.final
         if uses_autoscaled_replicas and scaling.final != scaling.applied:

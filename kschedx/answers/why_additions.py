@@ -133,7 +133,7 @@ def _is_solved(report: WhyReport) -> bool:
     )
     if not fixes or not fixes.items:
         return False
-    return fixes.items[0].replayed and fixes.items[0].complete
+    return fixes.items[0].is_simulated and fixes.items[0].solves_problem
 
 
 def add_sibling_count(report: WhyReport, pod: Pod, replays: AllReplays) -> WhyReport:

@@ -147,7 +147,7 @@ def _refine_stuck_rollout(finding: Finding, fixes: ChangeFixes) -> Finding:
     """
     if fixes.later_obstacle:
         finding = finding.with_rows(fixes.later_obstacle)
-    edits = (edit for fix in fixes.items if fix.complete for edit in fix.edits)
+    edits = (edit for fix in fixes.items if fix.solves_problem for edit in fix.edits)
     if finding.about == NEXT_ROLLOUT or any(edit.changes_strategy for edit in edits):
         return finding
     suspects = tuple(suspect for suspect in finding.suspects if suspect not in STRATEGY)

@@ -13,7 +13,8 @@ from collections.abc import Iterable, Iterator
 from enum import StrEnum
 from typing import TYPE_CHECKING, Any
 
-from kschedx.advice.fix import Fix, RejectedFix
+from kschedx.advice.fix import Fix
+from kschedx.advice.fixes import RejectedFix
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
@@ -85,7 +86,7 @@ class FindingTextMixin:
     @published
     def remedy(self: Any) -> str:
         """The text of the first fix that no simulation has tested; usually empty."""
-        return next((fix.text for fix in self.fixes if not (fix.replayed or fix.is_detail)), "")
+        return next((fix.text for fix in self.fixes if not (fix.is_simulated or fix.is_detail)), "")
 
     @published
     def fix(self: Any) -> Fix | None:

@@ -7,7 +7,7 @@ from unittest import mock
 
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.fix import Fix
-from kschedx.advice.problems.admission import AdmissionProblem
+from kschedx.advice.problems.admission import _InQueue
 from kschedx.advice.remedies.drains.edits import CountBudgetInPods
 from kschedx.advice.remedies.queues.kueue import AdmissionSolver
 from kschedx.advice.remedies.queues.kueue_changes import QueueingChange
@@ -50,8 +50,8 @@ class Witness:
 
         def worded(fix, words):
             # The options for most risks are worded without their outcomes.
-            outcome = fix.outcome or (fix.replayed and self.outcomes.get(fix.message)) or None
-            self.shown.append((replace(fix, outcome=outcome), words))
+            outcome = fix.outcome or (fix.is_simulated and self.outcomes.get(fix.message)) or None
+            self.shown.append((fix.with_trial(outcome=outcome), words))
 
         def of_pod(outcomes, edits, pod, _wanted=None):
             self.simulators.setdefault(key(edits), partial(outcomes.simulate, pod=pod))
@@ -75,13 +75,13 @@ class Witness:
             self.simulators[key([change])] = partial(kueue_outcome, search)
 
         with (
-            noting(advice, "_of_edits", worded),
+            noting(advice, "_describe_edits", worded),
             noting(OutcomeSimulator, "of", of_pod),
             noting(Goal, "tested", of_change),
             noting(RefusalSolver, "_tested", of_refusal),
             noting(GroupSolver, "_session_with", of_gang),
             noting(AdmissionSolver, "_try", of_kueue),
-            noting(AdmissionProblem, "word", lambda _, each: worded(Fix.of(each), None)),
+            noting(_InQueue, "describe", lambda _, each: worded(each, None)),
         ):
             yield self
 

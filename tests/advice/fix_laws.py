@@ -31,7 +31,8 @@ from kschedx.advice.edits.placement import (
 )
 from kschedx.advice.edits.resources import InitStepsFirst, LowerRequest
 from kschedx.advice.edits.workloads import ReduceReplicas
-from kschedx.advice.fix import Fix, Fixes
+from kschedx.advice.fix import Fix, Relation
+from kschedx.advice.fixes import Fixes
 from kschedx.advice.harm import forbidden_reason, may_stop_serving, prices_of
 from kschedx.advice.remedies.label_node import missing_label_edits
 from kschedx.advice.remedies.node_search.usable_nodes import UsableNodes
@@ -158,7 +159,7 @@ def unkept(asked: Asked) -> Iterator[str]:
             assert step.command == f"kubectl delete pod -n {namespace} {pod}"
         name = f"{asked.case['id']}: {fix.message}"
         verdict = _verdict(held, asked.case["pod"])
-        got = verdict.get("nominated") if fix.evicts else verdict.get("selected")
+        got = verdict.get("nominated") if fix.trial.evicts else verdict.get("selected")
         is_one_of_them = MovePod.code in fix.codes and {*fix.nodes} <= {*(got or ())}
         if sorted(got or ()) != sorted(fix.nodes) and not is_one_of_them:
             yield f"{name} -> {fix.nodes}, not {got}"
@@ -189,7 +190,7 @@ def misordered(asked: Asked) -> Iterator[str]:
     """Faults in the order of the answer's fixes, and in the choice of those on its card."""
     replayed = replay(asked.cluster.snapshot, RELEASE)
     found = replayed.explain(asked.view.pod, with_fixes=True).explanation.fixes or Fixes()
-    fixes = [fix for fix in found.items if not fix.is_for_second_cause]
+    fixes = [fix for fix in found.items if fix.relation is not Relation.FOLLOW_UP]
     shown, details = [f for f in fixes if not f.is_detail], [f for f in fixes if f.is_detail]
     name, count = asked.case["id"], sum(not fix.is_detail for fix in found.items)
     sides = [fix.remedy_kind.side for fix in shown]
@@ -207,7 +208,9 @@ def misordered(asked: Asked) -> Iterator[str]:
 
 def _place(fix: Fix) -> tuple[object, ...]:
     """The goal, the harm, the kind and the number of edits."""
-    goal = (0, 0) if fix.complete or fix.repairs_cause else (1, -(fix.placed_count or 0))
+    goal = (
+        (0, 0) if fix.solves_problem or fix.repairs_cause else (1, -(fix.trial.placed_count or 0))
+    )
     return goal, fix.losses(), fix.remedy_kind, len(fix.edits)
 
 

@@ -1,8 +1,9 @@
 """The fixes that `why` finds in a cluster of a few objects."""
 
-from kschedx.advice.fix import Fix, Fixes
+from kschedx.advice.fix import Fix
+from kschedx.advice.fixes import Fixes
 from kschedx.advice.pipeline import advise
-from kschedx.advice.problems.edit_problem import SolverProblem
+from kschedx.advice.problems.solver import SolverProblem
 from kschedx.advice.remedies.node_search.search import Hints, solve_pod, solve_pod_further
 from kschedx.advice.wording.fixes import wording_for
 from kschedx.diagnosis.explain.evidence import Evidence
@@ -30,7 +31,11 @@ def texts(fix: Fix, label: Label) -> str:
 
 def progress(fix: Fix) -> tuple[int, int, int]:
     """Return how many nodes a fix adds, how many pods it places, and how many wait."""
-    return sum(each.count for each in fix.added_nodes), fix.outcome.placed, fix.outcome.waiting
+    return (
+        sum(each.count for each in fix.delivery.added_nodes),
+        fix.outcome.placed,
+        fix.outcome.waiting,
+    )
 
 
 def fixes_for_pod(

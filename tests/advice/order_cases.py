@@ -1,24 +1,26 @@
 """Fixes and clusters for the tests of the order and the rules."""
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.manual import ManualStep
+from kschedx.advice.fix import Fix
+from kschedx.advice.trial import Price, Proof, Trial
 from kschedx.base.record import replace
 from kschedx.diagnosis.rows.outcomes import Dip
 from kschedx.model.cluster.references import ObjectName
 from kschedx.replay.simulate.outcome import Outcome, Stop, StopCode
 from tests.replay.simulate.clusters import node, pod, stateful_set
 
-EVICTS = {"dry_run_victims": ("default/a",)}
-DOWN = {"dips": (Dip("web", 2, 0),)}
+EVICTS = {"trial": Trial(price=Price(victims=("default/a",)))}
+DOWN = {"trial": Trial(price=Price(dips=(Dip("web", 2, 0),)))}
+UNTESTED = {"trial": Trial(Proof.UNTESTED)}
 
 
 def option(kind, steps=1, **fields):
-    return Candidate((ManualStep(kind.name, remedy=kind),) * steps, **fields)
+    return Fix((ManualStep(kind.name, remedy=kind),) * steps, **fields)
 
 
 def in_part(placed):
     outcome = Outcome(ObjectName("Deployment", "default", "web"), 3, placed, 0, 0, 3, placed)
-    return {"outcome": replace(outcome, stop=Stop(StopCode.NO_NODE))}
+    return {"trial": Trial().with_outcome(replace(outcome, stop=Stop(StopCode.NO_NODE)))}
 
 
 CLASS = {

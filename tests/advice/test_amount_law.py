@@ -105,7 +105,7 @@ def test_amount_is_round_and_has_a_step_that_misses_the_goal(name, tmp_path):
 
     steps = list(witness.steps_less())
     fixes = [step.fix for step in steps if step.code == case.code and case.says in step.fix.message]
-    assert {fix.complete for fix in fixes} == {case.reaches_goal}, answer
+    assert {fix.solves_problem for fix in fixes} == {case.reaches_goal}, answer
     assert faults(steps) == []
 
 

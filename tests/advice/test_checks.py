@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.manual import ManualStep
-from kschedx.advice.fix import Fix, Fixes
+from kschedx.advice.fix import Fix
+from kschedx.advice.fixes import Fixes
 from kschedx.advice.kubectl import checks
 from tests.form import unready_fixes
 from tests.questions import QUESTIONS, answer_to, ask
@@ -103,7 +103,7 @@ def test_higher_quota_has_room_for_the_next_rollout():
 
 
 def test_only_a_card_without_fixes_gets_a_check_of_its_own():
-    check, fix = checks.node_state("n1"), Fix.of(Candidate.of_manual_step(ManualStep("Repair n1")))
+    check, fix = checks.node_state("n1"), Fix.of_manual_step(ManualStep("Repair n1"))
 
     assert Fixes().with_check_if_empty(check).check[0].lines == ("kubectl describe node n1",)
     assert Fixes((fix,)).with_check_if_empty(check).check == ()

@@ -9,18 +9,18 @@ from unittest import mock
 import pytest
 
 from kschedx.advice import pipeline
-from kschedx.advice.candidate import Candidate
-from kschedx.advice.cut import order_and_fill_card
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.move_price import MovePrice
 from kschedx.advice.edits.moves import MovePod
 from kschedx.advice.edits.nodes import LabelNode, Uncordon
 from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.edits.workloads import SetStrategy
-from kschedx.advice.fix import Fixes
+from kschedx.advice.fix import Fix, FixContext
+from kschedx.advice.fixes import Fixes
 from kschedx.advice.pipeline import ManualProblem, advise
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.rules import FIX_RULES
+from kschedx.advice.trial import Proof
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.base.record import replace
 from tests import builders
@@ -108,20 +108,20 @@ def full_cluster_of_51_nodes():
     why([*map(node, names), *deployment("db", "3", *names), *deployment("web", "1100m", "")])
 
 
-class RacyProblem(ManualProblem):
-    """A problem whose strategy fails in another order of events."""
+class Racy(FixContext):
+    """The context of a fix that fails in another order of events."""
 
-    def works_in_all_orders(self, candidate, place):
-        return candidate.edits != STRATEGY.edits
+    def assess(self, fix):
+        return fix.with_trial(proof=Proof.DEPENDS_ON_ORDER)
 
 
-STRATEGY = Candidate((SetStrategy("default/web", 0, 1),))
+STRATEGY = Fix((SetStrategy("default/web", 0, 1),))
 HIGHER_LIMIT = replace(option(RemedyKind.RAISE_LIMIT), repairs_cause=True)
 CHAIN = (
     MovePod("default/on-b", "b", "c", MovePrice.HARMLESS),
     MovePod("default/on-a", "a", "b", MovePrice.HARMLESS),
 )
-LOOK = Candidate.of_manual_step(ManualStep("Look at the pods", changes=False))
+LOOK = Fix.of_manual_step(ManualStep("Look at the pods", changes=False))
 
 CASES = {
     "suits-the-cause": Case(recorded("reports/named-node-missing"), "label-node", WARNINGS),
@@ -140,11 +140,11 @@ CASES = {
         recorded("kueue/12-admitted-without-nodes"), "drop-node-selector", DETAILS
     ),
     "assumed-cluster": Case(
-        beside_new_node(Candidate((Uncordon("n1"),)), is_cluster_assumed=True), "uncordon"
+        beside_new_node(Fix((Uncordon("n1"),)), is_cluster_assumed=True), "uncordon"
     ),
     "priority-not-called-for": Case(
         beside_new_node(
-            Candidate((RaisePriority(1, ""),)), pod=builders.pod(), cluster=builders.cluster()
+            Fix((RaisePriority(1, ""),)), pod=builders.pod(), cluster=builders.cluster()
         ),
         "raise-priority",
     ),
@@ -158,10 +158,10 @@ CASES = {
     "stops-another-workload": Case(recorded("reports/preempted-in-a-full-zone"), "scale-down"),
     "correction-works": Case(recorded("incidents/replicaset-alone"), "add-node"),
     "pool-can-grow": Case(
-        beside_new_node(Candidate((LabelNode("n1", "pool", "egress"),)), HIGHER_LIMIT), "label-node"
+        beside_new_node(Fix((LabelNode("n1", "pool", "egress"),)), HIGHER_LIMIT), "label-node"
     ),
     "label-of-other-nodes": Case(new_selector_of_a_small_node, "add-node"),
-    "chain-of-moves": Case(beside_new_node(Candidate(CHAIN)), MovePod.code),
+    "chain-of-moves": Case(beside_new_node(Fix(CHAIN)), MovePod.code),
     "blocks-itself": Case(recorded("cases/p02-host-port-on-a-single-node"), "add-node"),
     "limit-came-first": Case(cell("why", "over-limit-range.cronjob"), "raise-limit-range"),
     "members-have-data": Case(recorded("reports/anti-affinity-on-minikube"), "reduce-replicas"),
@@ -186,9 +186,11 @@ CASES = {
     "refused-anew": Case(bare_pod_older_than_its_quota, "lower-request"),
     "unknown-field": Case(pasted("cordoned-1.34.txt"), "uncordon"),
     "undone-by-helm": Case(
-        beside_new_node(replace(STRATEGY, is_undone_by_helm=True)), "set-strategy"
+        beside_new_node(STRATEGY.with_delivery(is_undone_by_helm=True)), "set-strategy"
     ),
-    "other-order": Case(lambda: advise(RacyProblem([STRATEGY])), "set-strategy"),
+    "other-order": Case(
+        lambda: advise(ManualProblem([replace(STRATEGY, context=Racy())])), "set-strategy"
+    ),
     "respects-a-choice": Case(cell("try", "harmless.recreate"), "start-new-pods-first"),
     "keeps-the-purpose": Case(change("key-that-a-new-secret-lacks"), "provide-keys"),
     "copies-what-works": Case(
@@ -211,12 +213,8 @@ CASES = {
 }
 
 
-def _cut_without_other_orders(candidates, review, _holds):
-    return order_and_fill_card(candidates, review, lambda *_: True)
-
-
 def _accept_every_trial(solver, trial, *_):
-    return Candidate(trial.edits)
+    return Fix(trial.edits)
 
 
 REMOVALS = {
@@ -226,7 +224,6 @@ REMOVALS = {
     "only-moves-a-pod": {f"{IDLE_SEARCH}.UnusedRoom._only_moves_a_pod": lambda *_: False},
     "too-costly": {f"{NODE_SEARCH}.MAX_NODES_FOR_SAMPLING": 1000},
     "does-not-help": {f"{SEARCH}._replayed": _accept_every_trial},
-    "other-order": {"kschedx.advice.pipeline.order_and_fill_card": _cut_without_other_orders},
     "no-better": {
         f"{SEARCH}._is_pointless": lambda *_: False,
         f"{SEARCH}._is_redundant": lambda *_: False,

@@ -6,16 +6,16 @@ from typing import ClassVar
 
 import pytest
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.deletions import DeletePods
 from kschedx.advice.edits.edit import Cost, KeyedEdit, Step
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.nodes import LabelNode, RemoveTaint, Uncordon
 from kschedx.advice.edits.priority import RaisePriority
-from kschedx.advice.fix import Fix, Fixes
-from kschedx.advice.prices import with_price
+from kschedx.advice.fix import Fix
+from kschedx.advice.fixes import Fixes
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.wording.fixes import describe_candidate, wording_for
+from kschedx.advice.trials.in_cluster import InCluster
+from kschedx.advice.wording.fixes import describe_fix, wording_for
 from kschedx.base.record import replace
 from kschedx.diagnosis.rows.row import Label
 from kschedx.model.api.node import Taint
@@ -56,9 +56,9 @@ class Unworded(KeyedEdit):
 
 def in_words(fixes: Fixes) -> Fixes:
     wording = wording_for(POD, CLUSTER)
-    items = tuple(describe_candidate(with_price(each, wording), wording) for each in fixes.items)
+    items = tuple(describe_fix(InCluster(wording).deliver(each), wording) for each in fixes.items)
     return replace(
-        fixes, items=items, avoid=tuple(describe_candidate(each, wording) for each in fixes.avoid)
+        fixes, items=items, avoid=tuple(describe_fix(each, wording) for each in fixes.avoid)
     )
 
 
@@ -72,7 +72,7 @@ def screen(fixes: Fixes, *, details: bool = False, is_needed: bool = True) -> st
     ("fix", "action", "rows"),
     [
         (
-            Fix((Unworded(),), nodes=("n1",)),
+            Fix((Unworded(),)).with_trial(nodes=("n1",)),
             "Swap a and other-default/b",
             {Label.ASK: "the owner of a"},
         ),
@@ -103,7 +103,7 @@ def screen(fixes: Fixes, *, details: bool = False, is_needed: bool = True) -> st
             {Label.RESULT: "rollout completes", Label.HARM: "web .*3 to 2"},
         ),
         (
-            Fix((LabelNode("n1", "a", "b"),), nodes=("n1",)).with_outcome(None),
+            Fix((LabelNode("n1", "a", "b"),)).with_trial(nodes=("n1",)).with_outcome(None),
             "Label n1 with a=b",
             {Label.RESULT: "one pod", Label.UNSURE: "all pods"},
         ),
@@ -119,7 +119,7 @@ def test_fix_has_an_action_and_rows(fix: Fix, action: str, rows: dict[Label, str
 
 def test_manual_step_introduces_the_command_that_confirms_the_cause() -> None:
     step = ManualStep("Install the driver", confirm="kubectl describe pvc a")
-    fix = Fix((step,), steps=(step.step(POD, CLUSTER),))
+    fix = Fix((step,)).with_steps([step.step(POD, CLUSTER)])
 
     (shown,) = Screen.of(screen(Fixes((fix,)))).fixes
 
@@ -130,11 +130,11 @@ def test_manual_step_introduces_the_command_that_confirms_the_cause() -> None:
 def test_manual_way_round_a_fault_says_that_it_is_untested() -> None:
     step = ManualStep("Run one replica", remedy=RemedyKind.FEWER_REPLICAS)
 
-    assert Fix.of(Candidate.of_manual_step(step)).result == "not simulated"
+    assert Fix.of_manual_step(step).result == "not simulated"
 
 
 def test_long_command_is_shown_on_one_line() -> None:
-    fixes = Fixes((Fix((Unworded(),), steps=(LONG,)),))
+    fixes = Fixes((Fix((Unworded(),)).with_steps([LONG]),))
 
     assert Screen.of(screen(fixes)).fixes[0].commands == [LONG.command]
 

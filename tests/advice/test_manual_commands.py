@@ -4,7 +4,6 @@ import json
 
 import pytest
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.manual import LOSES_DATA
 from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.diagnosis_steps.workloads.refusals import permission_step
@@ -130,7 +129,7 @@ def test_workload_of_flux_is_stopped_only_in_git(why):
 def test_permission_is_granted_as_the_message_names_it():
     message = 'User "system:serviceaccount:a:b" cannot create resource "jobs" in API group "batch"'
 
-    fix = Fix.of(Candidate.of_manual_step(permission_step(message, "shop", "cronjobs")))
+    fix = Fix.of_manual_step(permission_step(message, "shop", "cronjobs"))
 
     assert fix.commands == (
         "kubectl create role create-jobs.batch -n shop --verb=create --resource=jobs.batch && "

@@ -5,10 +5,9 @@ import re
 
 import pytest
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.edit import Edit
-from kschedx.advice.fix import Fix
+from kschedx.advice.fix import Fix, Relation
 from kschedx.advice.order import sort_key
 from kschedx.advice.pipeline import ManualProblem, advise
 from kschedx.advice.remedy_kinds import RemedyKind as Kind
@@ -19,29 +18,47 @@ from kschedx.diagnosis.rows.outcomes import Dip
 from tests import builders
 from tests.advice.amount_cases import kinds_of_edit
 from tests.advice.found import fixes_for
-from tests.advice.order_cases import DOWN, EKS, EVICTS, ZONE, after_deadlock, in_part, option
+from tests.advice.order_cases import (
+    DOWN,
+    EKS,
+    EVICTS,
+    UNTESTED,
+    ZONE,
+    after_deadlock,
+    in_part,
+    option,
+)
 from tests.questions import QUESTIONS, answer_to, ask
 from tests.replay.simulate.clusters import deployment, node, pod, stateful_set
 from tests.screens import Screen
 
 
 def of_nodes(count):
-    return Candidate((AddNode("n1", 1000, 1000, count=count),))
+    return Fix((AddNode("n1", 1000, 1000, count=count),))
 
 
 EARLY, LATE = Kind.UNCORDON, Kind.NEW_POOL
 BEFORE = {
-    "goal before harm": (option(LATE, **EVICTS, **DOWN), option(EARLY, replayed=False)),
-    "a repair reaches the goal": (option(EARLY, replayed=False, repairs_cause=True), option(LATE)),
-    "more pods before harm": (option(LATE, **in_part(2), **DOWN), option(EARLY, **in_part(1))),
+    "goal before harm": (
+        option(LATE, **DOWN).with_price(victims=("default/a",)),
+        option(EARLY, **UNTESTED),
+    ),
+    "a repair reaches the goal": (option(EARLY, **UNTESTED, repairs_cause=True), option(LATE)),
+    "more pods before harm": (
+        option(LATE, **in_part(2)).with_price(dips=(Dip("web", 2, 0),)),
+        option(EARLY, **in_part(1)),
+    ),
     "short for good is worse than down": (option(LATE, **DOWN), option(EARLY, **EVICTS)),
     "harm before kind": (option(LATE), option(EARLY, **DOWN)),
-    "a dip is no harm": (option(EARLY, dips=(Dip("web", 2, 1),)), option(LATE)),
+    "a dip is no harm": (option(EARLY).with_price(dips=(Dip("web", 2, 1),)), option(LATE)),
     "waiting that helps in part": (
         option(LATE, **EVICTS),
         option(Kind.WAIT, repairs_cause=True, **in_part(1)),
     ),
-    "waiting has no losses": (option(Kind.WAIT, **EVICTS, **DOWN), option(EARLY)),
+    "waiting has no losses": (
+        option(Kind.WAIT, **DOWN).with_price(victims=("default/a",)),
+        option(EARLY),
+    ),
     "kind before size": (option(EARLY, steps=2), option(LATE)),
     "fewer edits": (option(EARLY), option(EARLY, steps=2)),
     "smaller amount": (of_nodes(1), of_nodes(2)),
@@ -55,7 +72,7 @@ def test_key(first, second):
 
 QUOTA, UNCORDON, POOL = map(option, (Kind.RAISE_LIMIT, Kind.UNCORDON, Kind.GROW_POOL))
 RELAX, PRIORITY, ROLLBACK = map(option, (Kind.RELAX_RULE, Kind.PRIORITY, Kind.ROLLBACK))
-SECOND = option(Kind.NEW_POOL, is_for_second_cause=True)
+SECOND = option(Kind.NEW_POOL, relation=Relation.FOLLOW_UP)
 LOSES, PARTIAL = option(Kind.LOSE_DATA), option(Kind.STRATEGY, **in_part(1))
 GONE = replace(LOSES, repairs_cause=True)
 CUTS = {
@@ -78,9 +95,11 @@ CUTS = {
 
 @pytest.mark.parametrize(("fixes", "shown", "details"), CUTS.values(), ids=CUTS)
 def test_cut(fixes, shown, details):
-    losers = (replace(fix, rule=rule) for rule, fix in details.items())
+    losers = [(fix.edits, rule) for rule, fix in details.items()]
 
-    assert advise(ManualProblem(fixes)).items == tuple(map(Fix.of, (*shown, *losers)))
+    found = [(fix.edits, fix.rule) for fix in advise(ManualProblem(fixes)).items]
+
+    assert found == [*((fix.edits, "") for fix in shown), *losers]
 
 
 @pytest.mark.parametrize(
@@ -93,7 +112,7 @@ def test_cut(fixes, shown, details):
         (Kind.PRIORITY, [QUOTA, UNCORDON, RELAX], False),
         (Kind.STRATEGY, [QUOTA, UNCORDON, RELAX], True),
         (Kind.GROW_POOL, [QUOTA, replace(UNCORDON, **DOWN)], True),
-        (Kind.GROW_POOL, [QUOTA, replace(UNCORDON, replayed=False)], True),
+        (Kind.GROW_POOL, [QUOTA, replace(UNCORDON, **UNTESTED)], True),
     ],
 )
 def test_trial_is_needed_unless_better_fixes_fill_its_side_or_the_card(kind, known, expected):

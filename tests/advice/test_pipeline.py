@@ -7,9 +7,8 @@ from unittest import mock
 import pytest
 
 from kschedx.advice import pipeline
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.manual import ManualStep
-from kschedx.advice.fix import Fix
+from kschedx.advice.fix import Fix, FixContext
 from kschedx.advice.pipeline import ManualProblem, advise
 from kschedx.advice.trials.review import Review
 from tests.advice.cards import of_cell
@@ -106,9 +105,10 @@ def test_no_advise_runs_inside_another_for_helm(value, calls, tmp_path, monkeypa
     assert nested(calls) == []
 
 
-def test_a_fix_is_not_a_candidate():
-    (fix,) = advise(ManualProblem([ManualStep("Install the driver")])).items
+def test_a_finished_fix_holds_no_simulation():
+    class Simulating(FixContext):
+        pass
 
-    assert isinstance(fix, Fix)
-    assert not issubclass(Fix, Candidate)
-    assert not issubclass(Candidate, Fix)
+    (fix,) = advise(ManualProblem([Fix((ManualStep("Wait"),), context=Simulating())])).items
+
+    assert type(fix.context) is FixContext

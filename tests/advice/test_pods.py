@@ -55,7 +55,9 @@ PORT = {"containers": [{"name": "main", "ports": [{"containerPort": 80, "hostPor
 def fixes(*objects: Object) -> list[str]:
     """The fixes for the pod "wanted" with their nodes, in order; then what to avoid."""
     found = fixes_for(*objects)
-    fixes = [f"{fix.message} -> {', '.join(fix.nodes)}" for fix in found.items if fix.replayed]
+    fixes = [
+        f"{fix.message} -> {', '.join(fix.trial.nodes)}" for fix in found.items if fix.is_simulated
+    ]
     return [*fixes, *(f"don't {fix.message}: {fix.harm}" for fix in found.avoid)]
 
 

@@ -4,15 +4,17 @@ import json
 
 import pytest
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.moves import HoldPods
+from kschedx.advice.fix import Fix, FixContext
 from kschedx.advice.lasting_fix import with_repetitions
 from kschedx.advice.repetition import Occasion, Repetition
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.answers.setup import control_plane_of
 from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.references import ObjectName
+from kschedx.replay.simulate.outcome import Outcome
 from tests.questions import ask
 from tests.replay.simulate.clusters import budget, choice, cluster, deployment, node
 from tests.screens import Screen
@@ -70,11 +72,15 @@ def test_without_a_rollout_to_repeat_no_fix_is_said_to_last(answer, cpu, expecte
 
 @pytest.mark.parametrize(("rule", "card"), [("no-place", "abd"), ("last-resort", "abc")])
 def test_lasting_fix_gets_a_place_only_if_it_is_called_for(rule, card):
-    def fix(name, rule=""):
-        repetition = Repetition(Occasion.DRAIN, lasts=bool(rule))
-        return Candidate((ManualStep(name),), repetition=repetition, rule=rule)
+    class Repeated(FixContext):
+        def repeat(self, fix):
+            return Repetition(Occasion.DRAIN, lasts=bool(fix.rule))
 
-    found = with_repetitions([*map(fix, "abc"), fix("d", rule)], ProblemFacts(), lambda _: None)
+    def fix(name, rule=""):
+        outcome = Outcome(ObjectName("Deployment", "default", "web"), 1, 1, 0, 0, 1, 1)
+        return Fix((ManualStep(name),), context=Repeated(), rule=rule).with_outcome(outcome)
+
+    found = with_repetitions([*map(fix, "abc"), fix("d", rule)], ProblemFacts(can_be_repeated=True))
 
     assert "".join(each.manual_step.action for each in found if not each.rule) == card
 

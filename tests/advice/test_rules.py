@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from kschedx.advice.candidate import Candidate
+from kschedx.advice.delivery import Delivery
 from kschedx.advice.edits.corrections import CorrectValue, RestoreValue
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.move_price import MovePrice
@@ -14,9 +14,11 @@ from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.edits.rollback import ScaleBack
 from kschedx.advice.edits.workloads import RaiseQuota, SetStrategy
+from kschedx.advice.fix import Fix, Relation
 from kschedx.advice.order import sort_candidates
 from kschedx.advice.remedy_kinds import RemedyKind as Kind
 from kschedx.advice.rules import FIX_RULES, REASON_BY_RULE
+from kschedx.advice.trial import Proof, Trial
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.review import Review
 from kschedx.base.record import replace
@@ -60,10 +62,10 @@ GROWN = blaming(ChangeCode.SCALED_UP, TAKER, replicas=1)
 SURGE = replace(PLAIN, waits_for_old_pods=True)
 
 POOL = option(Kind.GROW_POOL)
-PRIORITY = Candidate((RaisePriority(11, ""),))
-RESTORE = Candidate((RestoreValue("label", "new", "old"),), stated_kind=Kind.ROLLBACK)
-SCALE_BACK = Candidate((ScaleBack("Job", "default/etl", 1, ()),))
-STRATEGY = Candidate((SetStrategy("default/web", 0, 1),))
+PRIORITY = Fix((RaisePriority(11, ""),))
+RESTORE = Fix((RestoreValue("label", "new", "old"),), stated_kind=Kind.ROLLBACK)
+SCALE_BACK = Fix((ScaleBack("Job", "default/etl", 1, ()),))
+STRATEGY = Fix((SetStrategy("default/web", 0, 1),))
 PREFERRED = {
     "own correction": (OWN, RESTORE, POOL),
     "priority": (taken_by(TAKER), PRIORITY, POOL),
@@ -87,7 +89,7 @@ def test_preferred_fix_passes_no_repair(kind):
 
 
 def test_quota_that_blocks_the_surge_comes_before_the_strategy():
-    quota = Candidate((RaiseQuota("default/team", "pods", 2, 3, 1),))
+    quota = Fix((RaiseQuota("default/team", "pods", 2, 3, 1),))
 
     assert sort_candidates([STRATEGY, quota], SURGE) == [quota, STRATEGY]
 
@@ -116,10 +118,10 @@ def with_recreate(*, read_only):
     ("fact", "rule"),
     [
         ({}, ""),
-        ({"is_for_lesser_risk": True}, "answers-the-verdict"),
+        ({"relation": Relation.FOR_LESSER_RISK}, "answers-the-verdict"),
         (in_part(1), "whole"),
-        ({"is_undone_by_helm": True}, "undone-by-helm"),
-        ({"gets_change_refused": True}, "keeps-the-purpose"),
+        ({"delivery": Delivery(is_undone_by_helm=True)}, "undone-by-helm"),
+        ({"trial": Trial(Proof.DEFEATS_CHANGE)}, "keeps-the-purpose"),
     ],
 )
 def test_law_on_the_outcome(fact, rule):
@@ -127,22 +129,22 @@ def test_law_on_the_outcome(fact, rule):
 
 
 def test_app_that_must_run_once_gets_no_surge():
-    surge = Candidate((SetStrategy("default/web", 1, 0),))
+    surge = Fix((SetStrategy("default/web", 1, 0),))
 
     assert rule_against(surge, with_recreate(read_only=False)) == "respects-a-choice"
     assert rule_against(surge, with_recreate(read_only=True)) == ""
 
 
 def test_node_gets_no_label_for_a_misspelt_value():
-    label = Candidate((LabelNode("n1", "disk", "sdd"),))
-    correction = Candidate((CorrectValue("label", "sdd", "ssd"),))
+    label = Fix((LabelNode("n1", "disk", "sdd"),))
+    correction = Fix((CorrectValue("label", "sdd", "ssd"),))
 
     assert rule_against(label, beside=[correction]) == "copies-what-works"
     assert rule_against(label) == ""
 
 
 def test_refusal_is_not_answered_with_another_command():
-    look = Candidate.of_manual_step(ManualStep("Look at the pods", changes=False))
+    look = Fix.of_manual_step(ManualStep("Look at the pods", changes=False))
 
     assert rule_against(look, ProblemFacts(is_refusal=True)) == "answers-a-refusal"
     assert rule_against(look) == ""
@@ -169,11 +171,11 @@ def test_when_a_priority_is_called_for(problem, harm, rule):
 
 
 def cut(to, **facts):
-    return Candidate((LowerRequest("cpu", 4000, to, PLAIN.pod.spec.containers[0].name),), **facts)
+    return Fix((LowerRequest("cpu", 4000, to, PLAIN.pod.spec.containers[0].name),), **facts)
 
 
 def moves(*ways):
-    return Candidate(tuple(MovePod(f"default/on-{a}", a, b, MovePrice.HARMLESS) for a, b in ways))
+    return Fix(tuple(MovePod(f"default/on-{a}", a, b, MovePrice.HARMLESS) for a, b in ways))
 
 
 OVER_QUOTA = replace(PLAIN, exceeds_quota=True)
@@ -200,7 +202,7 @@ def test_when_a_remedy_is_called_for(candidate, problem, rule):
 
 
 def test_other_node_gets_no_label_if_the_pool_can_grow():
-    label = Candidate((LabelNode("n1", "pool", "egress"),))
+    label = Fix((LabelNode("n1", "pool", "egress"),))
     repair = replace(option(Kind.RAISE_LIMIT), repairs_cause=True)
 
     assert rule_against(label, beside=[repair]) == "pool-can-grow"

@@ -1,27 +1,27 @@
 """The search loop, with a problem whose replays are looked up in a table."""
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.nodes import LabelNode, Uncordon
+from kschedx.advice.fix import Fix
 from kschedx.advice.rules import FIX_RULES
 from kschedx.advice.trials.review import Review
-from kschedx.advice.trials.search import SearchLimits, Solver, Trial, search
+from kschedx.advice.trials.search import ProposedEdits, SearchLimits, Solver, search
 from kschedx.base import work
 
 A, B, LABEL = Uncordon("a"), Uncordon("b"), LabelNode("a", "pool", "web")
 
 
-class Table(Solver[Trial]):
+class Table(Solver[ProposedEdits]):
     """Starts with the given edits. Each replay works unless `outcomes` says otherwise."""
 
     def __init__(self, *starts, outcomes=None):
         self.starts, self.outcomes, self.replayed = starts, outcomes or {}, []
 
     def trials(self):
-        return map(Trial, self.starts)
+        return map(ProposedEdits, self.starts)
 
     def replay(self, trial):
         self.replayed.append((trial.edits, trial.depth))
-        return self.outcomes.get(trial.edits, Candidate(trial.edits))
+        return self.outcomes.get(trial.edits, Fix(trial.edits))
 
     def can_come_first(self, fix):
         return fix.edits == (A,)
@@ -32,20 +32,20 @@ def edits(fixes):
 
 
 def test_fixes_are_returned_without_duplicates_and_with_harmful_ones_last():
-    problem = Table((B,), (LABEL,), (A,), (A,), outcomes={(B,): Candidate((B,), harm="it hurts")})
+    problem = Table((B,), (LABEL,), (A,), (A,), outcomes={(B,): Fix((B,), harm="it hurts")})
     fixes = search(problem, SearchLimits(), Review(FIX_RULES))
     assert edits(fixes) == [(LABEL,), (A,), (B,)]
 
 
 def test_an_extended_trial_is_replayed_before_the_next_candidate():
-    problem = Table((A,), (LABEL,), outcomes={(A,): Trial((A, B))})
+    problem = Table((A,), (LABEL,), outcomes={(A,): ProposedEdits((A, B))})
     search(problem, SearchLimits(), Review(FIX_RULES))
     assert problem.replayed == [((A,), 0), ((A, B), 1), ((LABEL,), 0)]
 
 
 def test_work_limit_ends_an_endless_chain_and_keeps_what_was_found(monkeypatch):
     monkeypatch.setattr(work, "MAX_WORK", 5 * work.Units.FIX_TRIED)
-    problem = Table((LABEL,), (A,), (B,), outcomes={(A,): Trial((A,))})
+    problem = Table((LABEL,), (A,), (B,), outcomes={(A,): ProposedEdits((A,))})
 
     with work.WorkLimit().applied() as limit:
         fixes = search(problem, SearchLimits(), review := Review(FIX_RULES))

@@ -32,17 +32,17 @@ def test_uncordon_comes_with_the_nodes_that_the_other_pods_need() -> None:
     fix = first_fix(waiting("a"), waiting("b"), waiting("c"))
 
     assert fix.message == "uncordon n1 and add one node like n1 (4 cpu, 8Gi)"
-    assert (fix.nodes, progress(fix)) == (("n1",), (1, 3, 3))
+    assert (fix.trial.nodes, progress(fix)) == (("n1",), (1, 3, 3))
     both = first_fix(waiting("a"), waiting("b"))
-    assert (both.nodes, progress(both)) == (("n1",), (0, 2, 2))
+    assert (both.trial.nodes, progress(both)) == (("n1",), (0, 2, 2))
 
 
 def test_only_those_of_the_same_controller_that_wait_count() -> None:
     terminating = waiting("gone", deletionTimestamp="2026-03-10T09:00:00Z")
 
-    assert first_fix(waiting("a"), waiting("b"), pod("bare"), terminating).waiting_count == 2
+    assert first_fix(waiting("a"), waiting("b"), pod("bare"), terminating).trial.waiting_count == 2
     alone = first_fix(pod("bare"), waiting("a"))
-    assert (progress(alone), alone.other_placed_count) == ((0, 1, 1), 1)
+    assert (progress(alone), alone.trial.other_placed_count) == ((0, 1, 1), 1)
 
 
 def full(count: int, nodes: int = 1, cpu: str = "4") -> tuple[Fix, ...]:
@@ -59,7 +59,7 @@ def full(count: int, nodes: int = 1, cpu: str = "4") -> tuple[Fix, ...]:
 def test_many_are_counted_too() -> None:
     fix = first_fix(*(waiting(f"p{i:03}") for i in range(400)))
 
-    assert (fix.waiting_count, fix.placed_count) == (400, 400)
+    assert (fix.trial.waiting_count, fix.trial.placed_count) == (400, 400)
     assert fix.message.startswith("uncordon n1 and add 199 nodes")
 
 
@@ -70,7 +70,7 @@ def test_new_nodes_are_for_all_of_them() -> None:
 def test_estimate_for_very_many_is_simulated() -> None:
     fix = full(601)[0]
 
-    assert (progress(fix), fix.is_estimate) == ((301, 601, 601), False)
+    assert (progress(fix), fix.trial.is_estimate) == ((301, 601, 601), False)
 
 
 def test_large_cluster_gets_the_number_of_nodes_too() -> None:

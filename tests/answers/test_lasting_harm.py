@@ -230,7 +230,10 @@ def test_rollback_names_the_victims_of_the_pod_that_preempts_before_it() -> None
     fix = rollback_fix(undo, snapshot.all(Pod)["default/db-0"], item, outcomes)
 
     assert fix is not None
-    assert (fix.codes, fix.evicts) == (("undo-rollout", "recreate-pods"), ("default/batch-old-0",))
+    assert (fix.codes, fix.trial.evicts) == (
+        ("undo-rollout", "recreate-pods"),
+        ("default/batch-old-0",),
+    )
 
 
 def test_preempt_sends_a_workload_that_only_with_adds_to_check(tmp_path: Path) -> None:

@@ -2,9 +2,9 @@
 
 import pytest
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.manual import ManualStep
-from kschedx.advice.fix import Fix, Fixes
+from kschedx.advice.fix import Fix
+from kschedx.advice.fixes import Fixes
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.output.reports.cards.card import WhatToDo
 from tests.advice.cards import manifest_of, output_of
@@ -104,7 +104,7 @@ def test_time_of_a_rollout_with_a_probe_reads_as_an_assumption(probes):
 
 def test_row_that_fixes_share_stands_under_the_first_and_names_the_others():
     wait = Row(Label.RESULT, "at the next try", is_said_once=True)
-    fix = Fix.of(Candidate((ManualStep("Wait"),)))
+    fix = Fix((ManualStep("Wait"),))
     to_do = WhatToDo(Fixes((fix, *[fix.with_rows(wait)] * 2)))
 
     def texts(*, details):

@@ -58,5 +58,5 @@ def test_why_names_the_reason_that_no_node_is_added(case: str) -> None:
     assert screen.lacks(EXPECTED[case].verdict, EXPECTED[case].rows) == []
     assert explanation.diagnosis.code == EXPECTED[case].diagnosis
     assert explanation.diagnosis == without_fixes.diagnosis
-    assert tuple(fix.edits[0].code for fix in fixes if fix.replayed) == EXPECTED[case].fixes
+    assert tuple(fix.edits[0].code for fix in fixes if fix.is_simulated) == EXPECTED[case].fixes
     assert len(section) <= _MOST_LINES

@@ -70,7 +70,8 @@ def test_why_names_the_cause_and_the_fix_of_the_incident(
     avoided = found.fixes.avoid if found.fixes is not None else ()
     assert set(expected.avoids) <= {edit.code for fix in avoided for edit in fix.edits}
     helped = {
-        (code, fix.placed_count, fix.waiting_count) for code, fix in zip(codes, fixes, strict=True)
+        (code, fix.trial.placed_count, fix.trial.waiting_count)
+        for code, fix in zip(codes, fixes, strict=True)
     }
     assert set(expected.helps) <= helped
     whole = " ".join(render_why(report, Style(100, details=True)).split())

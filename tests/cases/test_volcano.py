@@ -86,7 +86,9 @@ def test_a_gang_gets_new_nodes_that_are_enough_for_it(cpu: str, fix: str, tmp_pa
 
 
 def test_each_fix_of_a_gang_has_the_outcome_for_all_its_pods() -> None:
-    outcomes = [(fix.outcome, fix.complete) for fix in asked("gang-lost-a-member").fixes.items]
+    outcomes = [
+        (fix.outcome, fix.solves_problem) for fix in asked("gang-lost-a-member").fixes.items
+    ]
 
     assert [(each.waiting, each.placed, whole) for each, whole in outcomes] == [
         (2, 2, True),

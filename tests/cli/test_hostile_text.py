@@ -10,9 +10,9 @@ from typing import Any, ClassVar
 import pytest
 
 import kschedx
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.manual import ManualStep
-from kschedx.advice.fix import Fix, Fixes
+from kschedx.advice.fix import Fix
+from kschedx.advice.fixes import Fixes
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.base.record import replace
 from kschedx.cli.completion import complete_pod
@@ -163,9 +163,7 @@ def test_hostile_text_stays_text_in_every_part_of_a_card(colour: bool, details: 
         timeline=(TimelineEvent("0s", text()),),
         outlook=text(),
         also_reported=(text(),),
-        what_to_do=WhatToDo(
-            Fixes((Fix.of(Candidate.of_manual_step(step)),), avoid=(harmful,)), text()
-        ),
+        what_to_do=WhatToDo(Fixes((Fix.of_manual_step(step),), avoid=(harmful,)), text()),
         next_question=None if details else NextQuestion("More", "why", text()),
         basis=(text(),) if details else (),
     )

@@ -20,7 +20,7 @@ def test_fix_can_be_carried_out_from_the_screen(code, name):
 def test_budget_that_never_allows_an_eviction_gets_its_diff():
     new = manifests(workload("Deployment", "x", 2, "1"), budget("x", "x", minAvailable=2))
 
-    (diff,) = report(TWO, new).findings[0].fixes[0].diffs
+    (diff,) = report(TWO, new).findings[0].fixes[0].delivery.diffs
 
     assert (diff.path, diff.lines) == ("spec", ("- minAvailable: 2", "+ maxUnavailable: 1"))
 
@@ -37,4 +37,6 @@ def test_misspelt_node_name_is_corrected_if_the_pod_fits_there(kind, cpu, codes)
     ).findings
 
     assert [fix.codes for fix in finding.fixes] == [(code,) for code in codes]
-    assert all(fix.complete and fix.diffs and not fix.commands for fix in finding.fixes)
+    assert all(
+        fix.solves_problem and fix.delivery.diffs and not fix.commands for fix in finding.fixes
+    )

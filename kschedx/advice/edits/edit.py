@@ -9,12 +9,11 @@ A fix consists of one or more edits, such as "uncordon n1". Each edit can do thr
 
 import enum
 import re
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, ClassVar, Final, Self, TypeVar, cast
 
 from kschedx.advice.kubectl.recreation import find_recreatable, recreate_command
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.diagnosis.rows.naming import Naming
 from kschedx.diagnosis.rows.row import Label, Row
@@ -37,7 +36,7 @@ from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.cluster.template_differences import TemplateDifferences
 from kschedx.model.cluster.units import Unit
 from kschedx.model.cluster.views import ClusterView
-from kschedx.model.snapshot.kinds import BY_TYPE, POD_SPEC_PATHS, WORKLOADS_BY_NAME
+from kschedx.model.snapshot.kinds import BY_TYPE, POD_SPEC_PATHS
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.outcome import Outcome
 
@@ -99,17 +98,6 @@ KUBELET: Final = "KubeletConfiguration"
 """The `kind` of the kubelet's configuration file. The API server has no such objects."""
 CLAIM_TEMPLATES: Final = "/spec/volumeClaimTemplates"
 """JSON pointer to a StatefulSet's volumeClaimTemplates, which are immutable."""
-_FOLLOW_UP: Final[Mapping[str, str]] = {
-    **dict.fromkeys(
-        ("Pod", "PersistentVolumeClaim", "ResourceClaim", "Job", "Job.batch.volcano.sh"),
-        ", then recreate it",
-    ),
-    "ResourceClaimTemplate": ", then recreate it and its pods",
-    "CronJob": ", then recreate its Job",
-    "Deployment": "",
-    "Rollout": "",
-}
-"""What to do after changing a manifest of each kind. For others, the pods are recreated."""
 
 
 class Step(Record):
@@ -120,7 +108,7 @@ class Step(Record):
     message: str
     """The edit in words, such as "uncordon n1"."""
     target: ObjectIdentity | None = None
-    """The object that the edit changes; null if it changes no existing object."""
+    """The object that the edit changes; None if it changes no existing object."""
     patch: tuple[Operation, ...] = ()
     """The change to the target, as a JSON patch (RFC 6902).
 
@@ -135,11 +123,11 @@ class Step(Record):
     """What the next step has to wait for, such as "until the new nodes are Ready"; may be empty."""
     confirm: str = ""
     """A read-only command with which the user can confirm the cause; usually empty."""
-    look_for: Hidden[str] = ""
+    look_for: str = ""
     """What to look for in the output of `confirm`."""
-    is_check_first: Hidden[bool] = False
+    is_check_first: bool = False
     """Whether `confirm` helps to decide if the commands should be run at all."""
-    hints: Hidden[tuple[Row, ...]] = ()
+    hints: tuple[Row, ...] = ()
     """The rows to read before `command`, such as where to find the values of its placeholders."""
     owner: str = ""
     """The custom resource in which to make the change, such as "Cluster pg"; usually empty.
@@ -156,17 +144,17 @@ class Step(Record):
 
     The change has to be made in its limits, so the step has no command. Usually empty.
     """
-    joint_command: Hidden[str] = ""
+    joint_command: str = ""
     """One command for this step and the others on the same object, which a card shows instead."""
-    resource_patch: Hidden[ResourcePatch | None] = None
+    resource_patch: ResourcePatch | None = None
     """The change as a patch of the operator's custom resource; None if its field is not certain."""
-    deleted_pods: Hidden[tuple[str, ...]] = ()
+    deleted_pods: tuple[str, ...] = ()
     """The pods that `command` deletes, so that they are recreated, as "namespace/name"."""
-    checked_pod: Hidden[str] = ""
+    checked_pod: str = ""
     """The pod that must still wait for `command` to succeed, as "namespace/name"."""
-    may_be_gone: Hidden[bool] = False
+    may_be_gone: bool = False
     """Whether the controller may have replaced the pod to delete by then."""
-    edit: Hidden["Edit | None"] = None
+    edit: "Edit | None" = None
     """The edit that the step makes; None for a step that only follows from the others."""
 
     @property
@@ -178,31 +166,6 @@ class Step(Record):
     @property
     def changes_claim_template(self) -> bool:
         return bool(self.patch) and self.patch[0]["path"].startswith(CLAIM_TEMPLATES)
-
-    @published
-    def by_hand(self) -> str:
-        """Instructions for changing the target by hand; empty if a command makes the edit."""
-        if self.command or self.target is None or self.target.kind == "Node":
-            return ""  # a node's command is missing only if kubectl would misread it
-        name = f"{self.target.kind} {self.target.name}"
-        if self.scaled_by:
-            return f"change the limits of {self.scaled_by}, which scales {name}"
-        if self.owner and self.owner != name:
-            return f"change the manifest of {self.owner}, which manages {name}"
-        if self.deployed_by:
-            return f"change {name} in the source of {self.deployed_by}"
-        if not self.patch and self.target.kind in WORKLOADS_BY_NAME:
-            return f"not in the template of {name}: something else adds it to the pods"
-        if self.target.kind == KUBELET:
-            node = self.target.name
-            return f"change the kubelet configuration of {node}, then restart the kubelet"
-        if self.changes_claim_template:
-            return (
-                f"change volumeClaimTemplates in the manifest of {name}, delete {name} with "
-                "--cascade=orphan, apply the manifest, then delete the claim that is not bound"
-            )
-        then = _FOLLOW_UP.get(self.target.kind, ", then recreate its pods")
-        return f"change the manifest of {name}{then}"
 
 
 class Edit(Record):

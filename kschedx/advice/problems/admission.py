@@ -6,11 +6,13 @@ calls the methods of the class.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
+from typing import cast
 
-from kschedx.advice.candidate import Candidate
+from kschedx.advice.delivery import Delivery
 from kschedx.advice.edits.edit import Step
 from kschedx.advice.edits.manual import ManualStep
-from kschedx.advice.fix import Fix, Fixes
+from kschedx.advice.fix import Fix, FixContext
+from kschedx.advice.fixes import Fixes
 from kschedx.advice.kubectl import checks
 from kschedx.advice.kubectl.checks import Check
 from kschedx.advice.kubectl.diffs import source_row
@@ -42,17 +44,15 @@ class AdmissionProblem(AdviceProblem):
     leads: Sequence[Lead] = ()
     """Findings on which component may be at fault, such as a Kueue controller that is down."""
 
-    def propose(self, review: Review) -> Iterator[Candidate]:
-        yield from map(Candidate.of_manual_step, self._manual_steps())
+    def propose(self, review: Review) -> Iterator[Fix]:
+        yield from map(Fix.of_manual_step, self._manual_steps())
         for tried in AdmissionSolver(self.evidence, self.diagnosis).run(review):
-            step = tried.change.instructions
-            candidate = Candidate(
+            fix = Fix(
                 (tried.change,),
-                steps=(step,),
-                dry_run_victims=tried.evicts,
-                repairs_cause=is_repair(step.code),
+                context=_InQueue(self.evidence),
+                repairs_cause=is_repair(tried.change.instructions.code),
             )
-            yield candidate.with_outcome(tried.outcome)
+            yield fix.with_price(victims=tried.evicts).with_outcome(tried.outcome)
 
     def _manual_steps(self) -> Iterable[ManualStep]:
         """Return the steps that cannot be simulated.
@@ -68,15 +68,21 @@ class AdmissionProblem(AdviceProblem):
         repairs = [check_controller()] if stuck.code == "actor-unknown" else lead_steps(stuck)
         return *repairs, *(step for step in usual_steps if step.changes)
 
-    def word(self, candidate: Candidate) -> Fix:
-        change = candidate.edits[0]
-        outcome = candidate.outcome
-        if not (isinstance(change, QueueingChange) and outcome and outcome.queue):
-            return Fix.of(candidate)
+    def with_remarks(self, fixes: Fixes) -> Fixes:
+        """If there is no fix, suggest the command that describes the Workload."""
+        step = describe_workload(self.evidence)
+        return fixes.with_check_if_empty(Check(step.confirm, step.look_for))
+
+
+class _InQueue(FixContext):
+    """The context of a fix that changes one of Kueue's objects, or the job."""
+
+    evidence: AdmissionEvidence
+
+    def deliver(self, fix: Fix) -> Fix:
+        change = cast("QueueingChange", fix.edits[0])
         step = change.instructions
-        rows = [*queue_rows(outcome, outcome.queue), *change.notes]
-        if change.approver:
-            rows.append(Row(Label.ASK, change.approver))
+        rows = []
         if change.item and (source := managed_by(change.item, self.evidence.snapshot)):
             # A deploy tool manages the object, and may revert a direct patch.
             rows.append(source_row(source))
@@ -88,13 +94,17 @@ class AdmissionProblem(AdviceProblem):
             rows.append(Row(Label.IN_GIT, "", lines, is_detail=bool(step.command)))
         if not (step.command or change.diffs):
             step = _with_manifest_check(step, self.evidence)
-        fix = replace(Fix.of(candidate), steps=(step,), diffs=change.diffs)
-        return fix.with_description(capitalized(step.message), rows)
+        return replace(fix, delivery=Delivery((step,), change.diffs, rows=tuple(rows)))
 
-    def with_remarks(self, fixes: Fixes) -> Fixes:
-        """If there is no fix, suggest the command that describes the Workload."""
-        step = describe_workload(self.evidence)
-        return fixes.with_check_if_empty(Check(step.confirm, step.look_for))
+    def describe(self, fix: Fix) -> Fix:
+        change = cast("QueueingChange", fix.edits[0])
+        outcome = fix.outcome
+        if not (outcome and outcome.queue):
+            return fix
+        rows = [*queue_rows(outcome, outcome.queue), *change.notes, *fix.delivery.rows]
+        if change.approver:
+            rows.append(Row(Label.ASK, change.approver))
+        return fix.with_description(capitalized(change.instructions.message), rows)
 
 
 def _with_manifest_check(step: Step, evidence: AdmissionEvidence) -> Step:

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from typing import Self
 
 from kschedx.advice.edits.edit import Edits
-from kschedx.advice.fix import Fixes
+from kschedx.advice.fixes import Fixes
 from kschedx.base.record import field
 from kschedx.changes.scenarios.rollout.report import FailedEdits, RolloutRun
 from kschedx.changes.verdicts.blamed_part import BlamedPart

@@ -1,8 +1,8 @@
 """Searches for the fixes for one risk of a planned change, such as a rollout that gets stuck.
 
 The `Goal` is that the risk goes away. Remedies (`advice/remedies`) propose edits, such as a lower
-request or more nodes. Each proposal becomes a `Trial`: the user's whole change is simulated again
-with those edits. A trial that works gives a `Candidate`, a possible fix. Start reading at
+request or more nodes. Each proposal becomes a `ProposedEdits`: the user's whole change is simulated
+again with those edits. A trial that works gives a `Fix`, a possible fix. Start reading at
 `solve_goal`.
 
 `goal.rollout` and `goal.drain` are None unless the risk is that a rollout or a drain gets stuck.
@@ -15,7 +15,7 @@ from functools import partial
 from itertools import chain, islice
 from typing import Final
 
-from kschedx.advice.candidate import Candidate, steps_for_edits
+from kschedx.advice.commands.edit_steps import steps_for_edits
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.deletions import DeletePods
 from kschedx.advice.edits.drains import AddDrainOptions
@@ -24,6 +24,7 @@ from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.nodes import NodeEdit
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.edits.workloads import NEXT_ROLLOUT_NOTE, ReduceReplicas
+from kschedx.advice.fix import Fix, Relation
 from kschedx.advice.harm import is_deep_cut
 from kschedx.advice.order import sort_key
 from kschedx.advice.remedies.avoid_preemption import propose_against_preemption, propose_more_room
@@ -44,7 +45,7 @@ from kschedx.advice.trials.places import would_be_shown
 from kschedx.advice.trials.request_limits import highest_request_rows
 from kschedx.advice.trials.review import Review
 from kschedx.advice.trials.risk_of_change import changed_nodes
-from kschedx.advice.trials.search import SearchLimits, Solver, Trial, search
+from kschedx.advice.trials.search import ProposedEdits, SearchLimits, Solver, search
 from kschedx.base.record import cached_property, replace
 from kschedx.base.work import Allowance, SearchKind
 from kschedx.changes.scenarios.rollout.report import FailedEdits
@@ -102,7 +103,7 @@ class ChangeIncident(Incident):
         return rollout is not None and any(map(rollout.blocking_volumes, rollout.not_ready))
 
     def outcome(self, edits: Edits, wanted: WantedOutcome = WantedOutcome.ANY) -> Outcome | None:
-        tried = self.goal.simulate(Trial(edits))
+        tried = self.goal.simulate(ProposedEdits(edits))
         if tried.reaches_goal or not tried.outcome.reaches_goal:
             return tried.outcome
         return None  # the workload has its pods, but the risk is a later one, and stays
@@ -131,7 +132,7 @@ class ChangeIncident(Incident):
         self.goal.impossible[codes] = FailedEdits(codes, message, reason)
 
 
-class ChangeSolver(Solver[Trial]):
+class ChangeSolver(Solver[ProposedEdits]):
     """The search that simulates the change with each proposal against one risk.
 
     It adds the fixes that work to `goal.working_fixes`, and collects the proposals that cannot be
@@ -141,10 +142,10 @@ class ChangeSolver(Solver[Trial]):
     def __init__(self, goal: Goal, review: Review, proposals: Iterable[Proposal] = ()) -> None:
         self.goal = goal
         self.review = review
-        self.manual_steps: list[Candidate] = []
+        self.manual_steps: list[Fix] = []
         self._proposals = proposals
 
-    def trials(self) -> Iterator[Trial]:
+    def trials(self) -> Iterator[ProposedEdits]:
         goal = self.goal
         if goal.risk.code is RiskCode.LOSS and has_volume_in_lost_zone(goal):
             return  # every trial would fail
@@ -156,25 +157,23 @@ class ChangeSolver(Solver[Trial]):
             if goal.drain or would_be_shown(goal.kind_of(trial), goal.working_fixes):
                 yield trial
             else:
-                self.review.reject(Candidate(trial.edits), NO_PLACE)
+                self.review.reject(Fix(trial.edits), NO_PLACE)
 
-    def _trial_of(self, proposal: Proposal) -> Trial | None:
+    def _trial_of(self, proposal: Proposal) -> ProposedEdits | None:
         """Return what to simulate for a proposal; None if it is a manual step, or does harm."""
-        if isinstance(proposal, Trial):
+        if isinstance(proposal, ProposedEdits):
             return proposal
-        if not isinstance(proposal, Candidate):
-            return Trial(proposal)
+        if not isinstance(proposal, Fix):
+            return ProposedEdits(proposal)
         if step := proposal.manual_step:
             # The step comes from a diagnosis, which cannot know that the change closes or removes
             # nodes on purpose. So it is only offered if the change leaves the nodes alone.
             if step.changes and not step.edits and not changed_nodes(self.goal):
-                self.manual_steps.append(
-                    Candidate.of_manual_step(self._without_premature_commands(step))
-                )
+                self.manual_steps.append(Fix.of_manual_step(self._without_premature_commands(step)))
             return None
         if proposal.harm:
             return None
-        return Trial(
+        return ProposedEdits(
             proposal.edits, source_candidate=proposal, is_exact=proposal.outcome is not None
         )
 
@@ -190,7 +189,7 @@ class ChangeSolver(Solver[Trial]):
             step = replace(step, command="")
         return replace(step, confirm="") if pod_name in step.confirm else step
 
-    def replay(self, trial: Trial) -> Candidate | None:
+    def replay(self, trial: ProposedEdits) -> Fix | None:
         """Return the fix that the trial gives; None if its edits do not work.
 
         Other workloads may have the same risk from the same cause. If the edits do not help them
@@ -202,7 +201,7 @@ class ChangeSolver(Solver[Trial]):
             fix = self._replay(replace(trial, is_for_one_workload=True))
         return fix
 
-    def _replay(self, trial: Trial) -> Candidate | None:
+    def _replay(self, trial: ProposedEdits) -> Fix | None:
         """Find the mildest amounts with which the edits work, and return that fix, or None."""
         goal = self.goal
         edits = trial.edits
@@ -219,7 +218,7 @@ class ChangeSolver(Solver[Trial]):
             return None
         if any(map(is_deep_cut, edits)) and not (goal.rollout or goal.run.world.subjects):
             # Nobody halves the request of a sound workload to get through a drain.
-            self.review.reject(Candidate(trial.edits), DEEP_CUT)
+            self.review.reject(Fix(trial.edits), DEEP_CUT)
             return None
 
         new_pods = goal.rollout and goal.rollout.worst.new_pods
@@ -236,16 +235,16 @@ class ChangeSolver(Solver[Trial]):
             goal.working_fixes.append(fix)
         return fix
 
-    def _record_failure(self, trial: Trial) -> None:
+    def _record_failure(self, trial: ProposedEdits) -> None:
         """Remember how a rollout ends with edits that do not help, so that the report can tell."""
         rollout = self.goal.simulate(trial).first_failing.rollout
         if rollout is None:
             return
-        failure = Candidate(trial.edits)
+        failure = Fix(trial.edits)
         codes = failure.codes
         self.goal.failed[codes] = FailedEdits(codes, failure.message, rollout.run.how_it_ends)
 
-    def _edits_that_last(self, trial: Trial) -> Edits:
+    def _edits_that_last(self, trial: ProposedEdits) -> Edits:
         """Return the trial's edits, with a lower request if the next rollout needs that."""
         goal = self.goal
         lowers_request = isinstance(trial.edits[0], LowerRequest)
@@ -259,14 +258,14 @@ class ChangeSolver(Solver[Trial]):
 
         return find_lasting_cut(trial.edits, lasts)
 
-    def can_come_first(self, fix: Candidate) -> bool:
+    def can_come_first(self, fix: Fix) -> bool:
         """Return whether a fix is good enough to come first, so that later trials get less work."""
         if self.goal.drain is not None:
             return len(fix.edits) == 1  # a later trial may show that a step is needless
-        return fix.complete and (self.goal.rollout is None or not any(fix.losses()))
+        return fix.solves_problem and (self.goal.rollout is None or not any(fix.losses()))
 
 
-def solve_goal(goal: Goal, review: Review) -> list[Candidate]:
+def solve_goal(goal: Goal, review: Review) -> list[Fix]:
     """Return the candidates for one goal. Those that are harmful or not simulated come last."""
     candidates = list(_fixes_for_refused_pods(goal, review))
     stuck = goal.rollout
@@ -274,20 +273,20 @@ def solve_goal(goal: Goal, review: Review) -> list[Candidate]:
         # The API server refuses new pods. The remedies are only asked if other pods are not Ready
         # either, and ending the refusal is not enough.
         is_only_refused = not stuck.worst.not_ready
-        if is_only_refused or any(fix.complete for fix in candidates):
+        if is_only_refused or any(fix.solves_problem for fix in candidates):
             return candidates
 
     searched = _search_remedies(goal, review)
-    working = [fix for fix in searched if fix.replayed and not fix.harm]
+    working = [fix for fix in searched if fix.is_simulated and not fix.harm]
     candidates += working
     # The block ends early if it uses up its allowance of work.
     with Allowance(SearchKind.FURTHER_FIXES):
         for edits in _edits_worth_extending(goal, working, review):
             candidates += _fixes_without_losses(goal, edits, candidates, review)
-    return [*candidates, *(fix for fix in searched if fix.harm or not fix.replayed)]
+    return [*candidates, *(fix for fix in searched if fix.harm or not fix.is_simulated)]
 
 
-def _search_remedies(goal: Goal, review: Review) -> list[Candidate]:
+def _search_remedies(goal: Goal, review: Review) -> list[Fix]:
     """Ask all remedies, and return the edits that work or do harm, and the manual steps."""
     code = goal.risk.code
     # Only a recovery helps pods that are not Ready already, and no simulation can show one.
@@ -315,21 +314,19 @@ def _search_remedies(goal: Goal, review: Review) -> list[Candidate]:
         solver = ChangeSolver(goal, review, source)
         candidates += search(solver, SearchLimits() if goal.drain else limits, review)
         candidates += solver.manual_steps
-    if any(fix.complete for fix in goal.working_fixes):
+    if any(fix.solves_problem for fix in goal.working_fixes):
         candidates = list(_drop_needless_manual_steps(candidates, review.problem))
     kept = {fix.edits for fix in goal.working_fixes}  # a revision may have withdrawn some
     return [
         candidate
         for candidate in candidates
-        if candidate.harm or not candidate.replayed or candidate.edits in kept
+        if candidate.harm or not candidate.is_simulated or candidate.edits in kept
     ]
 
 
-def _drop_needless_manual_steps(
-    candidates: Sequence[Candidate], facts: ProblemFacts
-) -> Iterator[Candidate]:
+def _drop_needless_manual_steps(candidates: Sequence[Fix], facts: ProblemFacts) -> Iterator[Fix]:
     """Yield the candidates, without the manual steps that a simulated fix makes needless."""
-    simulated_kinds = {fix.remedy_kind for fix in candidates if fix.complete and not fix.harm}
+    simulated_kinds = {fix.remedy_kind for fix in candidates if fix.solves_problem and not fix.harm}
     for candidate in candidates:
         step = candidate.manual_step
         if step is None:
@@ -344,7 +341,7 @@ def _drop_needless_manual_steps(
             yield replace(candidate, repairs_cause=False)
 
 
-def _fixes_for_refused_pods(goal: Goal, review: Review) -> Iterator[Candidate]:
+def _fixes_for_refused_pods(goal: Goal, review: Review) -> Iterator[Fix]:
     """Yield the fixes for new pods that the API server refuses, as for a full quota.
 
     A drain may wait for the refused pods of several workloads. Each then gets only its best fix.
@@ -367,16 +364,16 @@ def _fixes_for_refused_pods(goal: Goal, review: Review) -> Iterator[Candidate]:
             fixes = _keep_best(fixes, review)
         for fix in fixes:
             if fix.edits not in offered:  # one webhook may refuse the pods of all workloads
-                yield replace(fix, is_for_second_cause=bool(offered and goal.drain))
+                yield replace(fix, relation=Relation.FOLLOW_UP) if offered and goal.drain else fix
             offered.append(fix.edits)
 
 
-def _keep_best(fixes: Sequence[Candidate], review: Review) -> list[Candidate]:
+def _keep_best(fixes: Sequence[Fix], review: Review) -> list[Fix]:
     """Return a list with only the best of the fixes; empty if there is none."""
     return sorted(fixes, key=lambda fix: sort_key(fix, review.problem))[:1]
 
 
-def _edits_worth_extending(goal: Goal, fixes: Sequence[Candidate], review: Review) -> list[Edits]:
+def _edits_worth_extending(goal: Goal, fixes: Sequence[Fix], review: Review) -> list[Edits]:
     """Return the sets of edits to check for whether they leave another workload down.
 
     For a stuck drain, that is the best fix. For a stuck rollout, it is the best fix and those that
@@ -390,14 +387,14 @@ def _edits_worth_extending(goal: Goal, fixes: Sequence[Candidate], review: Revie
 
 
 def _fixes_without_losses(
-    goal: Goal, edits: Edits, known: Sequence[Candidate], review: Review
-) -> Iterator[Candidate]:
+    goal: Goal, edits: Edits, known: Sequence[Fix], review: Review
+) -> Iterator[Fix]:
     """Yield further fixes for a stuck rollout or drain, if `edits` leave a workload down.
 
     These fixes also protect that workload, as by making room for its pods. Those that are `known`
     already are left out.
     """
-    with_edits = goal.simulate(Trial(edits))
+    with_edits = goal.simulate(ProposedEdits(edits))
     # Flags that only let kubectl start a drain prevent no harm, so then any harm counts.
     is_refused = goal.risk.code is RiskCode.REFUSED
     only_adds_flags = is_refused and [edit.code for edit in edits] == [AddDrainOptions.code]
@@ -414,14 +411,16 @@ def _fixes_without_losses(
     base = with_edits if goal.drain else goal.without_edits
     loss_goal = Goal(loss, base.run, goal.options, with_edits.risks)
     for proposal in chain(propose_against_preemption(loss_goal), propose_more_room(loss_goal)):
-        if not (isinstance(proposal, Trial) and proposal.edits):
+        if not (isinstance(proposal, ProposedEdits) and proposal.edits):
             continue
         fix = ChangeSolver(loss_goal, review).replay(proposal)
         if fix is None:
             continue
         run = loss_goal.simulate(replace(proposal, edits=fix.edits)).run
         steps = *steps_for_edits(fix.edits, goal.pod(), goal.cluster), *base.trial.steps
-        combined = Trial((*fix.edits, *base.trial.edits), scenario=run.scenario, steps=steps)
+        combined = ProposedEdits(
+            (*fix.edits, *base.trial.edits), scenario=run.scenario, steps=steps
+        )
         is_new = all(combined.edits != other.edits for other in known)
         if is_new and goal.simulate(combined).reaches_goal:
             yield goal.tested(combined)

@@ -8,7 +8,6 @@ the fix is to call `check` differently.
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.manual import ManualStep, reading_step
 from kschedx.advice.fix import Fix
 from kschedx.advice.pipeline import ManualProblem, advise
@@ -39,12 +38,12 @@ class AssumedClusterProblem(CorrectedProblem):
     def facts(self) -> ProblemFacts:
         return replace(self.inner.facts, is_cluster_assumed=True)
 
-    def propose(self, review: Review) -> Iterator[Candidate]:
+    def propose(self, review: Review) -> Iterator[Fix]:
         candidates = list(super().propose(review))
         yield from candidates
         # A fix that needs someone else's consent, such as adding nodes, points to the cluster.
         if self.lacks_node or any(fix.needs_consent and not fix.harm for fix in candidates):
-            yield Candidate.of_manual_step(_SET_NODES)
+            yield Fix.of_manual_step(_SET_NODES)
 
 
 def fixes_for_unrendered(commands: Sequence[str], known: Sequence[Fix]) -> tuple[Fix, ...]:
@@ -56,7 +55,7 @@ def fixes_for_unrendered(commands: Sequence[str], known: Sequence[Fix]) -> tuple
     action = f"Render {inflect(len(commands), 'it', 'them')}, and check the output"
     steps = [reading_step(action, command) for command in dict.fromkeys(commands)]
     instructions = tuple(step.instructions for step in steps)
-    candidate = Candidate((steps[0],), steps=instructions, replayed=False)
+    candidate = Fix.of_manual_step(steps[0]).with_steps(instructions)
     render_fix = advise(ManualProblem([candidate])).items[0]
     shown = [fix for fix in known if not fix.is_detail]
     details = [fix for fix in known if fix.is_detail]

@@ -9,14 +9,14 @@ returns None if there is nothing to search. A `Target` is a workload or pod in t
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 
-from kschedx.advice.candidate import Candidate, steps_for_edits
+from kschedx.advice.commands.edit_steps import steps_for_edits
 from kschedx.advice.edits.corrections import CorrectValue
 from kschedx.advice.edits.edit import Edit
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.placement import DropNodeName
+from kschedx.advice.fix import Fix
 from kschedx.advice.pipeline import AdviceProblem, ManualProblem
 from kschedx.advice.problems.change_incident import has_remedies
-from kschedx.advice.problems.edit_problem import SolverProblem
 from kschedx.advice.problems.new_pod import (
     NewPodProblem,
     without_commands_on_pod,
@@ -24,6 +24,7 @@ from kschedx.advice.problems.new_pod import (
 )
 from kschedx.advice.problems.origin_search import OriginSearch
 from kschedx.advice.problems.risk import RiskProblem
+from kschedx.advice.problems.solver import SolverProblem
 from kschedx.advice.remedies.provide_keys import step_for_key_in_change, steps_for_missing_keys
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.goal import Goal
@@ -160,10 +161,10 @@ def _problem_of_node_name(facts: WrongNodeName, search: OriginSearch) -> AdviceP
 
     fixes = []
     for edit in edits:
-        candidate = outcomes.tested(Candidate((edit,)), pod)
-        if candidate.complete:
+        candidate = outcomes.tested(Fix((edit,)), pod)
+        if candidate.solves_problem:
             steps = steps_for_edits(candidate.edits, pod, cluster)
-            fixes.append(without_commands_on_pod(replace(candidate, steps=steps), pod))
+            fixes.append(without_commands_on_pod(candidate.with_steps(steps), pod))
     return SolverProblem(lambda _: fixes, wording_for(pod, cluster, new=True))
 
 

@@ -16,13 +16,12 @@ import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.availability import KeepReplicas
 from kschedx.advice.edits.edit import Edits, Step, apply_all
 from kschedx.advice.edits.rollback import REVISION_PLACEHOLDER, CorrectChange, KeepObject, TakeBack
-from kschedx.advice.fix import Fix, Fixes
+from kschedx.advice.fix import Fix
 from kschedx.advice.order import sort_candidates
-from kschedx.advice.pipeline import AdviceProblem
+from kschedx.advice.problems.wrappers import WrappedContext, WrappedProblem
 from kschedx.advice.remedies.corrections.at_fault import FaultLocation
 from kschedx.advice.remedies.corrections.blame import is_issue_gone
 from kschedx.advice.remedies.corrections.change_parts import is_safe_to_show, path_from_steps
@@ -34,8 +33,6 @@ from kschedx.advice.remedies.corrections.wording import (
     rollout_outcome,
     with_result_rows,
 )
-from kschedx.advice.repetition import Repetition
-from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.places import MAX_SHOWN
 from kschedx.advice.trials.review import Review
 from kschedx.base.credentials import without_credentials
@@ -77,10 +74,9 @@ _UNINTENDED_RISKS: Final = (RiskCode.REFUSED, RiskCode.DATA_LOSS, RiskCode.EMPTY
 """The risks that no author intends, so that a changed value behind them is a mistake."""
 
 
-class HelmProblem(AdviceProblem):
+class HelmProblem(WrappedProblem):
     """A wrapper of the problem `inner` that gives its fixes as arguments of the Helm command."""
 
-    inner: AdviceProblem
     issue: Issue
     """The risk or doubt to remove."""
     result: ChangeResult
@@ -89,10 +85,6 @@ class HelmProblem(AdviceProblem):
     """The simulation of the user's commands."""
     corrected: CorrectionResult
     """The corrections that were found for mistakes in the rendered objects."""
-
-    @cached_property
-    def facts(self) -> ProblemFacts:
-        return self.inner.facts
 
     @cached_property
     def _search(self) -> _ValueSearch | None:
@@ -110,46 +102,53 @@ class HelmProblem(AdviceProblem):
         upgrade = next(iter(with_object or in_namespace or upgrades), None)
         return _ValueSearch(upgrade, self.issue, self.result, self.run) if upgrade else None
 
-    def propose(self, review: Review) -> list[Candidate]:
+    def propose(self, review: Review) -> list[Fix]:
         """Return the candidates that work with Helm, then those it would undo, then the harmful."""
         proposed = list(self.inner.propose(review))
         harmful = [fix for fix in proposed if fix.harm]
         promising = (fix for fix in proposed if not fix.harm and review.is_worth_simulating(fix))
-        candidates = review.apply_rules(map(self.inner.simulate, promising))
+        candidates = review.apply_rules(fix.context.deliver(fix) for fix in promising)
         if self._search is None:  # a rollback or an uninstall, which takes no values
-            return [*(fix for fix in candidates if KeepObject.code not in fix.codes), *harmful]
+            kept = (fix for fix in candidates if KeepObject.code not in fix.codes)
+            return [*(replace(fix, context=_InRelease(fix.context)) for fix in kept), *harmful]
 
         # Finding arguments takes several renderings, so only the best candidates get them.
         remaining = sort_candidates(candidates, review.problem)
-        usable: list[Candidate] = []
+        usable: list[Fix] = []
         with Allowance(SearchKind.HELM_VALUES):
             for candidate in self._search.usable_candidates(remaining, self.corrected):
-                known_arguments = [fix.helm_arguments for fix in usable]
-                if not candidate.helm_arguments or candidate.helm_arguments not in known_arguments:
+                known_arguments = [fix.delivery.helm_arguments for fix in usable]
+                if (
+                    not candidate.delivery.helm_arguments
+                    or candidate.delivery.helm_arguments not in known_arguments
+                ):
                     usable.append(candidate)
                 if len(usable) == MAX_SHOWN:
                     break
-        undone = [replace(fix, is_undone_by_helm=True) for fix in remaining]
-        return [*usable, *undone, *harmful]
+        undone = [fix.with_delivery(is_undone_by_helm=True) for fix in remaining]
+        in_release = (
+            replace(fix, context=_InRelease(fix.context, self._search))
+            for fix in (*usable, *undone)
+        )
+        return [*in_release, *harmful]
 
-    def works_in_all_orders(self, candidate: Candidate, place: int) -> bool:
-        return bool(candidate.helm_arguments) or self.inner.works_in_all_orders(candidate, place)
 
-    def repeat(self, candidate: Candidate) -> Repetition | None:
-        return self.inner.repeat(candidate)
+class _InRelease(WrappedContext):
+    """The context of a fix that `inner` has delivered already, for a user of Helm."""
 
-    def word(self, candidate: Candidate) -> Fix:
-        search = self._search
-        if search is None or candidate.harm:
-            return self.inner.word(candidate)
-        edit = candidate.edits[0]
-        # Such an edit was created by the search among the values, so `inner` does not know it.
-        is_from_search = isinstance(edit, CorrectChange) and not edit.corrections
-        fix = Fix.of(candidate) if is_from_search else self.inner.word(candidate)
-        return search.in_helm_terms(fix, candidate)
+    search: _ValueSearch | None = None
+    """None for a rollback or an uninstall."""
 
-    def with_remarks(self, fixes: Fixes) -> Fixes:
-        return self.inner.with_remarks(fixes)
+    def deliver(self, fix: Fix) -> Fix:
+        return self.search.without_patches(fix) if self.search else fix
+
+    def assess(self, fix: Fix) -> Fix:
+        # The search for the arguments has assessed the command with them.
+        return fix if fix.delivery.helm_arguments else self.inner.assess(fix)
+
+    def describe(self, fix: Fix) -> Fix:
+        fix = self.inner.describe(fix)
+        return self.search.in_helm_terms(fix) if self.search else fix
 
 
 class _ValueSearch(Record, dict=True):
@@ -162,9 +161,7 @@ class _ValueSearch(Record, dict=True):
     _trials: dict[tuple[Arguments, Edits], ChangeResult] = field(default_factory=dict)
     """For each set of arguments and edits that works, the assessment of the command with them."""
 
-    def usable_candidates(
-        self, remaining: list[Candidate], corrected: CorrectionResult
-    ) -> Iterator[Candidate]:
+    def usable_candidates(self, remaining: list[Fix], corrected: CorrectionResult) -> Iterator[Fix]:
         """Yield the candidates that a user of the chart can make, most with Helm arguments.
 
         `remaining` has the usual candidates, the best first. It is changed in place: a candidate
@@ -173,9 +170,7 @@ class _ValueSearch(Record, dict=True):
         if self.upgrade.renderer.forgets_values(self.upgrade.base):
             # The command drops values of the installed release, although no option asks for that.
             edit = CorrectChange("keep the values that the release has now")
-            yield from filter(
-                None, [self._with_arguments(Candidate((edit,)), (_REUSE_VALUES_FLAG,))]
-            )
+            yield from filter(None, [self._with_arguments(Fix((edit,)), (_REUSE_VALUES_FLAG,))])
         # If no field of a manifest is known to be at fault, a changed value may still be.
         is_unexplained = not corrected.mistake_fixes and not any(
             part.path for part in corrected.parts
@@ -208,7 +203,7 @@ class _ValueSearch(Record, dict=True):
                 remaining.remove(candidate)
                 yield from versions
 
-    def _usable_versions(self, candidate: Candidate) -> Iterator[Candidate]:
+    def _usable_versions(self, candidate: Fix) -> Iterator[Fix]:
         """Yield the versions of a candidate that a user of the chart can make, if any."""
         edit = candidate.edits[0]
         wanted = self._patched_manifests(candidate)
@@ -225,20 +220,22 @@ class _ValueSearch(Record, dict=True):
                 TakeBack if isinstance(edit, TakeBack) else CorrectChange
             )
         if isinstance(edit, KeepObject):
-            yield replace(candidate, steps=(_annotation_step(edit),))
+            yield candidate.with_steps([_annotation_step(edit)])
 
-    def in_helm_terms(self, fix: Fix, candidate: Candidate) -> Fix:
-        """Return the candidate's `fix` with arguments or annotations in place of its patches."""
-        edit = candidate.edits[0]
-        if isinstance(edit, KeepObject) and candidate.commands:
+    def without_patches(self, fix: Fix) -> Fix:
+        """Return the fix without the commands that patch objects of the chart."""
+        if self._patched_manifests(fix):
+            fix = fix.with_steps(step for step in fix.steps if step.code != "wait").for_manifests()
+        return fix if fix.delivery.helm_arguments else self._with_revision(fix)
+
+    def in_helm_terms(self, fix: Fix) -> Fix:
+        """Return a described fix with the text on its arguments or annotations."""
+        edit = fix.edits[0]
+        if isinstance(edit, KeepObject) and fix.commands:
             names = join_few_names([str(correction.name) for correction in edit.corrections])
             return replace(fix, title=f"First tell Helm to keep {names}")
-        if self._patched_manifests(candidate):
-            steps = tuple(step for step in fix.steps if step.code != "wait")
-            fix = replace(fix, steps=steps).for_manifests()
-        if arguments := candidate.helm_arguments:
-            return self._with_values(fix, arguments, self._trials[arguments, candidate.edits])
-        return self._with_revision(fix)
+        arguments = fix.delivery.helm_arguments
+        return self._with_values(fix, self._trials[arguments, fix.edits]) if arguments else fix
 
     def _is_template_mistake(self, edit: CorrectChange) -> bool:
         """Return whether the mistake is in the chart's template, and not in a value.
@@ -258,12 +255,11 @@ class _ValueSearch(Record, dict=True):
             for correction in edit.corrections
         )
 
-    def _patched_manifests(self, candidate: Candidate) -> dict[ObjectName, Any]:
+    def _patched_manifests(self, candidate: Fix) -> dict[ObjectName, Any]:
         """Return the rendered objects that a candidate patches, with its patches applied."""
         manifests = self.upgrade.manifests()
         patched: dict[ObjectName, Any] = {}
-        steps = [step for fix in (candidate, *candidate.parts) for step in fix.steps]
-        for step in steps:
+        for step in candidate.steps:
             if step.target is None:
                 continue
             name = ObjectName(step.target.kind, step.target.namespace, step.target.name)
@@ -271,7 +267,7 @@ class _ValueSearch(Record, dict=True):
                 patched[name] = with_json_patch(patched.get(name, manifests[name]), patch)
         return patched
 
-    def _restore_earlier_value(self, edit_type: type[CorrectChange]) -> Iterator[Candidate]:
+    def _restore_earlier_value(self, edit_type: type[CorrectChange]) -> Iterator[Fix]:
         """Yield a candidate that sets one changed value back, if that removes the issue."""
         if not may_be_corrected(self.issue):
             return
@@ -287,7 +283,7 @@ class _ValueSearch(Record, dict=True):
             for arguments in ways_to_set(key, value, values, may_print):
                 if self.upgrade.manifests(arguments) in ({}, self.upgrade.manifests()):
                     continue  # the chart fails to render, or these arguments have no effect
-                if fix := self._with_arguments(Candidate((edit,)), arguments):
+                if fix := self._with_arguments(Fix((edit,)), arguments):
                     yield fix
                     return
                 break  # the value is set back, but the issue stays
@@ -308,7 +304,7 @@ class _ValueSearch(Record, dict=True):
         leaves = at_fault.faulty_fields_in(self.upgrade.manifests())
         return at_fault.names.union(*((path[-1], str(value)) for path, value in leaves))
 
-    def _with_arguments(self, candidate: Candidate, arguments: Arguments) -> Candidate | None:
+    def _with_arguments(self, candidate: Fix, arguments: Arguments) -> Fix | None:
         """Return the candidate with these Helm arguments; None if the issue stays despite them."""
         trial = self._assess_with_arguments(arguments, candidate.edits)
         if trial is None:
@@ -317,7 +313,7 @@ class _ValueSearch(Record, dict=True):
         outcome = candidate.outcome
         if isinstance(candidate.edits[0], CorrectChange | KeepReplicas):
             outcome = rollout_outcome(self.issue, trial) or outcome
-        return replace(candidate, helm_arguments=arguments, outcome=outcome)
+        return candidate.with_delivery(helm_arguments=arguments).with_trial(outcome=outcome)
 
     def _assess_with_arguments(
         self, arguments: Arguments, edits: Edits = ()
@@ -341,15 +337,16 @@ class _ValueSearch(Record, dict=True):
             trial if is_issue_gone(self.issue, self.result.assessment, trial.assessment) else None
         )
 
-    def _with_values(self, fix: Fix, arguments: Arguments, trial: ChangeResult) -> Fix:
+    def _with_values(self, fix: Fix, trial: ChangeResult) -> Fix:
         """Return the fix with the arguments in place of its diffs, and with what `trial` shows."""
         edit = fix.edits[0]
-        arguments_row = Row(Label.VALUES, "add this to the helm command", (shlex.join(arguments),))
+        arguments = shlex.join(fix.delivery.helm_arguments)
+        arguments_row = Row(Label.VALUES, "add this to the helm command", (arguments,))
         action = fix.action
         if isinstance(edit, KeepReplicas):
             # The usual fix removes `replicas`, but Helm resets a field that leaves the chart.
             action = f"Give {edit.owner} {edit.replicas} replicas"
-        fix = replace(fix, helm_arguments=arguments, title=action)
+        fix = replace(fix, title=action)
         if isinstance(edit, CorrectChange | KeepReplicas):
             return with_result_rows(
                 replace(fix, notes=(arguments_row,)), self.issue, self.result, trial
@@ -358,7 +355,7 @@ class _ValueSearch(Record, dict=True):
         rows = [row for row in fix.notes if row.label is not Label.IN_GIT]
         fix = replace(fix, notes=(*rows, arguments_row))
         new_risks = added_risks(self.result.assessment, trial.assessment)
-        unreported = [risk for risk in new_risks if risk.key not in fix.risks_in_trial]
+        unreported = [risk for risk in new_risks if risk.key not in fix.trial.risk_keys]
         return fix.with_rows(*harm_rows(unreported))
 
     def _with_revision(self, fix: Fix) -> Fix:
@@ -381,7 +378,7 @@ class _ValueSearch(Record, dict=True):
             command = helm("rollback", release.name, str(max(numbers)), "-n", release.namespace)
             return Step(step.code, step.message, command=command)
 
-        return replace(fix, steps=tuple(map(fill_in_revision, fix.steps)))
+        return fix.with_steps(map(fill_in_revision, fix.steps))
 
     @cached_property
     def _public_text_before(self) -> str:

@@ -9,8 +9,8 @@ fields that may be at fault), so that the report points to the right line.
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.rollback import CorrectChange
+from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.corrections.blame import CorrectableChange, is_issue_gone
 from kschedx.advice.remedies.corrections.change_parts import ChangePart, parts_of
 from kschedx.advice.remedies.corrections.corrected import CorrectionResult
@@ -80,7 +80,7 @@ def _reuse_corrections(
     return None
 
 
-def _removes_issue(fix: Candidate, issue: Issue, change: CorrectableChange) -> bool:
+def _removes_issue(fix: Fix, issue: Issue, change: CorrectableChange) -> bool:
     """Return whether a fix that was found for another issue also removes `issue`."""
     if not isinstance(edit := fix.edits[0], CorrectChange):
         return False

@@ -3,13 +3,13 @@
 `kschedx check` simulates the apply, and this module then asks the same remedies as `kschedx why`
 does for a real Pending pod. The pod exists only in the simulation, so no command may name it. If
 several workloads fail for the same cause, one fix edits them all. A `Target` is a workload or pod
-in the manifests, and a `Candidate` is a possible fix.
+in the manifests, and a `Fix` is a possible fix.
 """
 
 from collections.abc import Sequence
 from functools import partial
 
-from kschedx.advice.candidate import Candidate
+from kschedx.advice.deliver import deliver
 from kschedx.advice.edits.deletions import RecreatePods
 from kschedx.advice.edits.edit import (
     Cost,
@@ -20,14 +20,19 @@ from kschedx.advice.edits.edit import (
     apply_to_workload,
 )
 from kschedx.advice.fix import Fix
-from kschedx.advice.prices import with_price, with_price_and_context
-from kschedx.advice.problems.edit_problem import EditProblem
+from kschedx.advice.pipeline import AdviceProblem
+from kschedx.advice.prices import with_price
 from kschedx.advice.problems.pod_incident import NewPodIncident
 from kschedx.advice.trials.facts import ProblemFacts
+from kschedx.advice.trials.in_cluster import InCluster
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.review import Review
-from kschedx.advice.wording.fixes import describe_candidate, wording_for
-from kschedx.advice.wording.joint_fixes import with_parts, with_result_row
+from kschedx.advice.wording.fixes import wording_for
+from kschedx.advice.wording.joint_fixes import (
+    with_result_row,
+    with_steps_of_parts,
+    with_words_of_parts,
+)
 from kschedx.base.record import cached_property, replace
 from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.base.work import Allowance, SearchKind
@@ -46,7 +51,7 @@ from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.scenario import PlainChange
 
 
-class NewPodProblem(EditProblem):
+class NewPodProblem(AdviceProblem):
     """A pod that is Pending in the simulated cluster, after all manifests have been applied."""
 
     finding: PodsWithoutNode
@@ -72,12 +77,12 @@ class NewPodProblem(EditProblem):
         )
 
     @cached_property
-    def wording(self) -> Wording:
+    def _wording(self) -> Wording:
         evidence = self.finding.pending.first_pod.evidence
         wording = wording_for(evidence.pod, evidence.cluster, new=True)
         return wording_for_target(wording, self._target, self.finding.applied)
 
-    def propose(self, review: Review) -> list[Candidate]:
+    def propose(self, review: Review) -> list[Fix]:
         pod = self.finding.pending.first_pod
         # Leads (findings on which component is at fault) rest on events and ages, which a
         # simulated pod does not have.
@@ -85,12 +90,14 @@ class NewPodProblem(EditProblem):
         incident = NewPodIncident(investigation, pod.scheduler, self.outcomes, review)
         incident.workload = self._target.workload
         incident.more_pods = self.finding.not_created
-        return [self._extend_to_other_workloads(candidate) for candidate in incident.solve()]
+        context = _ForNewPod(self._wording)
+        fixes = (replace(fix, context=context) for fix in incident.solve())
+        return list(map(self._extend_to_other_workloads, fixes))
 
-    def _extend_to_other_workloads(self, candidate: Candidate) -> Candidate:
+    def _extend_to_other_workloads(self, candidate: Fix) -> Fix:
         """Extend an edit of the template to the other workloads that have the same cause."""
         others = self.finding.with_same_diagnosis
-        if candidate.harm or not (others and candidate.complete):
+        if candidate.harm or not (others and candidate.solves_problem):
             return candidate
         edits_by_target = [(target, self._edits_for(target, candidate)) for target in others]
         edited = [(target, edits) for target, edits in edits_by_target if edits]
@@ -101,9 +108,10 @@ class NewPodProblem(EditProblem):
 
         parts = tuple(self._part_for_workload(target, edits) for target, edits in edited)
         unedited = [target for target, edits in edits_by_target if not edits]
-        return _note_unhelped_workloads(replace(candidate, parts=parts), unedited)
+        context = _ForNewPod(self._wording, parts=parts)
+        return _note_unhelped_workloads(replace(candidate, context=context), unedited)
 
-    def _edits_for(self, target: Target, candidate: Candidate) -> Edits:
+    def _edits_for(self, target: Target, candidate: Fix) -> Edits:
         """Return the candidate's edits, adapted to another workload; empty if none applies."""
         if target.workload is None:
             return ()
@@ -121,7 +129,7 @@ class NewPodProblem(EditProblem):
         cluster = control_plane.initial_state(applied.with_non_workloads).cluster
         if not all(edit.can_be_made_in(cluster) for edit in edits):
             return False
-        _, edited_cluster = apply_all(edits, self.wording.pod, cluster)
+        _, edited_cluster = apply_all(edits, self._wording.pod, cluster)
         scenario = PlainChange(control_plane, edited_cluster.snapshot, applied.scenario.change())
         edited = [(self._target, edits), *others]
         for target, target_edits in edited:
@@ -133,37 +141,45 @@ class NewPodProblem(EditProblem):
             return all(live.node for live in pods if live.active)
         return False  # the simulation has used up its allowance of work, which ends the block
 
-    def _part_for_workload(self, target: Target, edits: Edits) -> Candidate:
-        """Return the part of a fix that edits another workload, with its steps and costs."""
+    def _part_for_workload(self, target: Target, edits: Edits) -> tuple[str, Fix]:
+        """Return another workload's name, and the delivered part of a fix that edits it."""
         applied = self.finding.applied
         waiting = next(live.pod for live in applied.pods(target) if not live.node)
         cluster = self.finding.pending.first_pod.evidence.cluster
         wording = wording_for_target(wording_for(waiting, cluster, new=True), target, applied)
-        return without_commands_on_pod(with_price_and_context(Candidate(edits), wording), waiting)
+        context = _ForNewPod(wording)
+        name = top_workload(wording.pod, wording.cluster.snapshot).name
+        return name, context.deliver(Fix(edits, context=context))
 
-    def simulate(self, candidate: Candidate) -> Candidate:
-        return without_commands_on_pod(with_price(candidate, self.wording), self.wording.pod)
 
-    def word(self, candidate: Candidate) -> Fix:
-        fix = describe_candidate(candidate, self.wording)
-        if not candidate.parts:
+class _ForNewPod(InCluster):
+    """The context of the fixes for a pod that exists only in the simulation."""
+
+    parts: Sequence[tuple[str, Fix]] = ()
+    """The same fix for each other workload with the same cause, by the workload's name."""
+
+    def deliver(self, fix: Fix) -> Fix:
+        fix = without_commands_on_pod(with_price(fix, self.wording), self.wording.pod)
+        return with_steps_of_parts(deliver(fix, self.wording), self.parts)
+
+    def describe(self, fix: Fix) -> Fix:
+        fix = super().describe(fix)
+        if not self.parts:
             return fix
-        contexts = [part.context or self.wording for part in candidate.parts]
-        parts = map(describe_candidate, candidate.parts, contexts)
-        names = [top_workload(context.pod, context.cluster.snapshot).name for context in contexts]
-        count = format_count(len(names) + 1, "workload")
-        return with_parts(
-            with_result_row(fix, f"the pods of all {count} are scheduled"), list(parts), names
+        count = format_count(len(self.parts) + 1, "workload")
+        return with_words_of_parts(
+            with_result_row(fix, f"the pods of all {count} are scheduled"),
+            [part.context.describe(part.with_delivery(rows=())) for _, part in self.parts],
         )
 
 
-def _note_unhelped_workloads(candidate: Candidate, unhelped: Sequence[Target]) -> Candidate:
+def _note_unhelped_workloads(candidate: Fix, unhelped: Sequence[Target]) -> Fix:
     """Return the candidate with a note on the workloads in `unhelped`, which it does not help."""
     if not unhelped:
         return candidate
     names = join_few_names([target.shown_name.name for target in unhelped])
     note = Row(Label.NOTE, f"{names} {inflect(len(unhelped), 'keeps', 'keep')} that risk")
-    return replace(candidate, still_at_risk=len(unhelped)).with_rows(note)
+    return candidate.with_trial(still_at_risk=len(unhelped)).with_rows(note)
 
 
 def _workload_in_cluster(target: Target, applied: SimulatedApply) -> Workload | None:
@@ -196,7 +212,7 @@ def wording_for_target(wording: Wording, target: Target, applied: SimulatedApply
     return wording_for(pod, cluster, new=True, baseline=wording.baseline)
 
 
-def without_commands_on_pod(fix: Candidate, pod: Pod) -> Candidate:
+def without_commands_on_pod(fix: Fix, pod: Pod) -> Fix:
     """Return the fix without the commands that delete or inspect the pod.
 
     The pod exists only in the simulation, so these commands would fail.
@@ -211,4 +227,4 @@ def without_commands_on_pod(fix: Candidate, pod: Pod) -> Candidate:
             continue
         needs_pod = pod.key in (*step.deleted_pods, step.checked_pod)
         steps.append(replace(step, command="" if needs_pod else step.command, confirm=""))
-    return replace(fix, steps=tuple(steps))
+    return fix.with_steps(steps)

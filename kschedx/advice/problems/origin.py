@@ -8,20 +8,23 @@ commands.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.deletions import RecreatePods
 from kschedx.advice.edits.manual import APPLY_MANIFESTS_STEP
-from kschedx.advice.fix import Fix, Fixes
+from kschedx.advice.fix import Fix
+from kschedx.advice.fixes import Fixes
 from kschedx.advice.pipeline import AdviceProblem, ManualProblem, advise
 from kschedx.advice.problems.check_input import AssumedClusterProblem
-from kschedx.advice.problems.corrected import CorrectedProblem, RefusedFieldProblem
+from kschedx.advice.problems.corrected import CorrectedProblem
 from kschedx.advice.problems.origin_search import OriginSearch
+from kschedx.advice.problems.wrappers import WrappedContext, WrappedProblem
 from kschedx.advice.remedies.corrections.refused_fields import (
     fix_for_refused_field,
     with_keep_old_value,
 )
+from kschedx.advice.trials.review import Review
 from kschedx.base.record import replace
 from kschedx.changes.detection.facts import BudgetNeverAllows, MistypedValue, RefusedChange
 from kschedx.changes.verdicts.origin import RiskOrigin
@@ -54,7 +57,11 @@ def fixes_for_origin(
     problem = problem_for_author(
         origin, search, corrected, is_cluster_assumed=is_cluster_assumed, lacks_node=lacks_node
     )
-    return advise(problem).with_diffs_of(search.manifests if search else {})
+    fixes = advise(problem).with_diffs_of(search.manifests if search else {})
+    if search and (applied := search.applied):
+        items = (_with_present_ready_count(fix, origin.object, applied) for fix in fixes.items)
+        fixes = replace(fixes, items=tuple(items))
+    return fixes
 
 
 def problem_for_author(
@@ -67,17 +74,26 @@ def problem_for_author(
 ) -> AdviceProblem:
     """Return the problem that `fixes_for_origin` solves. The parameters are the same."""
     problem = _problem_of(origin, search)
-
-    def for_author(fix: Fix) -> Fix:
-        if not isinstance(problem, ManualProblem):
-            fix = _apply_before_deletion(fix.for_manifests())
-        if search and search.applied:
-            fix = _with_present_ready_count(fix, origin.object, search.applied)
-        return fix
-
+    if not isinstance(problem, ManualProblem):
+        problem = _ProblemOfAuthor(problem)
     if is_cluster_assumed:
-        return AssumedClusterProblem(problem, corrected, for_author, lacks_node=lacks_node)
-    return CorrectedProblem(problem, corrected, for_author)
+        return AssumedClusterProblem(problem, corrected, lacks_node=lacks_node)
+    return CorrectedProblem(problem, corrected)
+
+
+class _ProblemOfAuthor(WrappedProblem):
+    """A problem whose fixes are made in manifests."""
+
+    def propose(self, review: Review) -> Iterator[Fix]:
+        for fix in self.inner.propose(review):
+            yield replace(fix, context=_InManifests(fix.context))
+
+
+class _InManifests(WrappedContext):
+    """The context of a fix that has diffs instead of patch commands."""
+
+    def deliver(self, fix: Fix) -> Fix:
+        return _apply_before_deletion(self.inner.deliver(fix).for_manifests())
 
 
 def _problem_of(origin: RiskOrigin, search: OriginSearch | None) -> AdviceProblem:
@@ -91,7 +107,7 @@ def _problem_of(origin: RiskOrigin, search: OriginSearch | None) -> AdviceProble
     if isinstance(facts, RefusedChange):
         fix = _fix_for_refused_field(facts, origin.object, search)
         tested = fix and _tested(fix, origin, search)
-        return RefusedFieldProblem(with_keep_old_value(facts.refused, tested))
+        return ManualProblem(with_keep_old_value(facts.refused, tested))
     if facts is None or search is None or type(facts) in MANUAL_FIXES_BY_FACTS:
         fixes = manual_fixes_for_origin(origin)
         return ManualProblem([_tested(fix, origin, search) for fix in fixes])
@@ -102,9 +118,9 @@ def _problem_of(origin: RiskOrigin, search: OriginSearch | None) -> AdviceProble
     return PROBLEM_BUILDERS[type(facts)](facts, search) or ManualProblem(())
 
 
-def _tested(fix: Candidate, origin: RiskOrigin, search: OriginSearch | None) -> Candidate:
+def _tested(fix: Fix, origin: RiskOrigin, search: OriginSearch | None) -> Fix:
     """Return a known fix as a simulated one, if applying the manifests with it shows its result."""
-    if fix.replayed or search is None or search.applied is None:
+    if fix.is_simulated or search is None or search.applied is None:
         return fix
     from kschedx.advice.problems.reapplied import tested_by_reapplying
 
@@ -120,7 +136,7 @@ def _apply_before_deletion(fix: Fix) -> Fix:
     deletes_pods = (
         first_step is not None and first_step.code == RecreatePods.code and first_step.command
     )
-    return replace(fix, steps=(APPLY_MANIFESTS_STEP, *fix.steps)) if deletes_pods else fix
+    return fix.with_steps((APPLY_MANIFESTS_STEP, *fix.steps)) if deletes_pods else fix
 
 
 def corrected_values(
@@ -140,14 +156,14 @@ def corrected_values(
         return _ONE_EVICTION if is_budget_at_fault and facts.pods > 1 else ()
     if isinstance(facts, RefusedChange) and facts.refused.remedy:
         fix = _fix_for_refused_field(facts, origin.object, search)
-        if fix and not (fix.replayed or fix.commands):
+        if fix and not (fix.is_simulated or fix.commands):
             return facts.refused.remedy.values
     return ()
 
 
 def _fix_for_refused_field(
     facts: RefusedChange, name: ObjectName, search: OriginSearch | None
-) -> Candidate | None:
+) -> Fix | None:
     """Return the fix for a refused field: a simulated workaround, or else a manual step, if any."""
     return fix_for_refused_field(facts.refused, search.workarounds.get(name) if search else None)
 
@@ -167,4 +183,4 @@ def _with_present_ready_count(fix: Fix, name: ObjectName, applied: SimulatedAppl
         outcome = replace(
             outcome, ready_before=ready_now, lowest_ready=min(outcome.lowest_ready, ready_now)
         )
-    return replace(fix, outcome=outcome)
+    return fix.with_trial(outcome=outcome)

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
-from kschedx.advice.candidate import Candidate
+from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.corrections.refused_fields import workarounds_in
 from kschedx.base.record import Record, cached_property, field
 from kschedx.model.cluster.references import ObjectName
@@ -30,7 +30,7 @@ class OriginSearch(Record, dict=True, eq=False):
     """The results of `outcomes`, by the `id` of the phase."""
 
     @cached_property
-    def workarounds(self) -> Mapping[ObjectName, Candidate]:
+    def workarounds(self) -> Mapping[ObjectName, Fix]:
         """For each refused object, a fix with the commands after which the API server takes it."""
         return workarounds_in(self.applied.plan, self.applied.control_plane) if self.applied else {}
 

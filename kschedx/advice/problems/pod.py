@@ -13,15 +13,14 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final, cast
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.deletions import DeletePods
-from kschedx.advice.edits.edit import Wording
 from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.edits.resources import LowerRequest
-from kschedx.advice.fix import Fix, Fixes
+from kschedx.advice.fix import Fix, Relation
+from kschedx.advice.fixes import Fixes
 from kschedx.advice.kubectl import checks
 from kschedx.advice.order import sort_key
-from kschedx.advice.problems.edit_problem import EditProblem
+from kschedx.advice.pipeline import AdviceProblem
 from kschedx.advice.problems.pod_incident import PodIncident
 from kschedx.advice.problems.temptations import data_loss_warnings
 from kschedx.advice.remedies.autoscaler.remedy import adapt_to_autoscaler
@@ -32,13 +31,13 @@ from kschedx.advice.remedies.node_search.remedy import can_search_edits, hints_f
 from kschedx.advice.remedies.node_search.search import solve_pod_further
 from kschedx.advice.remedies.recreate_job import propose_recreating_job
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.repetition import Repetition
 from kschedx.advice.rules import FIX_RULES
 from kschedx.advice.trials.culprit import KEEPS_PLACE, outranks_displacers
 from kschedx.advice.trials.facts import ProblemFacts, is_in_rollout
+from kschedx.advice.trials.in_cluster import InCluster
 from kschedx.advice.trials.outcomes import OutcomeSimulator, shared_outcomes
 from kschedx.advice.trials.review import Review
-from kschedx.advice.wording.fixes import describe_candidate, wording_for
+from kschedx.advice.wording.fixes import describe_fix, wording_for
 from kschedx.base.record import cached_property, replace
 from kschedx.base.words import join_names
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
@@ -55,7 +54,7 @@ _MAX_WARNINGS: Final = 2
 """The most "Do not ..." warnings against harmful fixes, unless --all-fixes is given."""
 
 
-class PodProblem(EditProblem):
+class PodProblem(AdviceProblem):
     """A pod that waits in the cluster, as `kschedx why` and `kschedx preempt` examine it."""
 
     investigation: Investigation
@@ -65,7 +64,7 @@ class PodProblem(EditProblem):
     """Whether the user has asked for the longer search of --all-fixes."""
     only_shown: bool = False
     """Whether the search may skip the fixes that would get no place on the card."""
-    priority_fix: Candidate | None = None
+    priority_fix: Fix | None = None
     """The fix that gives the pod the priority which `preempt` has simulated; None for `why`."""
     names_victims: bool = False
     """Whether each fix names all pods that it evicts.
@@ -114,12 +113,22 @@ class PodProblem(EditProblem):
         )
 
     @cached_property
-    def wording(self) -> Wording:
+    def _context(self) -> InCluster:
         evidence = self.evidence
         baseline = evidence.waiting_outcome
-        return wording_for(evidence.pod, evidence.cluster, unit=evidence.unit, baseline=baseline)
+        wording = wording_for(evidence.pod, evidence.cluster, unit=evidence.unit, baseline=baseline)
+        return _ForWaitingPod(
+            wording, self.outcomes, facts=self.facts, names_victims=self.names_victims
+        )
 
-    def propose(self, review: Review) -> Iterator[Candidate]:
+    def propose(self, review: Review) -> Iterator[Fix]:
+        for fix in self._candidates(review):
+            context = self._context
+            if self.priority_fix and fix.edits == self.priority_fix.edits:
+                context = _ForAskedPriority(context.wording, self.outcomes)
+            yield replace(fix, context=context)
+
+    def _candidates(self, review: Review) -> Iterator[Fix]:
         incident = self._incident(review)
         candidates = incident.solve()
         yield from (fix for fix in candidates if fix.harm)
@@ -137,24 +146,23 @@ class PodProblem(EditProblem):
         for candidate in harmless:
             yield candidate
             # If even the best fix is not enough, the pod may have a second cause.
-            if candidate is best and not (candidate.complete or self.is_second_cause):
+            if candidate is best and not (candidate.solves_problem or self.is_second_cause):
                 yield from self._fix_for_second_cause()
 
         # Fields that the snapshot lacks may leave the fixes in doubt.
         if self.evidence.snapshot.unknown and (harmless or can_search_edits(incident)):
-            simulated = list(map(self.simulate, harmless))
-            yield from map(
-                Candidate.of_manual_step, steps_for_incomplete_input(simulated, self.evidence)
-            )
+            simulated = list(map(self._context.priced, harmless))
+            yield from map(Fix.of_manual_step, steps_for_incomplete_input(simulated, self.evidence))
 
-    def propose_more(self, review: Review, known: Sequence[Candidate]) -> list[Candidate]:
+    def propose_more(self, review: Review, known: Sequence[Fix]) -> list[Fix]:
         incident = self._incident(review)
         if not (self.all_fixes and can_search_edits(incident)):
             return []
         simulated = [fix for fix in known if not fix.manual_step]
         hints = hints_for(incident, self.investigation)
         further = solve_pod_further(self.evidence, self.scheduler, hints, review, simulated)
-        return [adapt_to_autoscaler(fix, self.evidence.scale_up) for fix in further]
+        adapted = (adapt_to_autoscaler(fix, self.evidence.scale_up) for fix in further)
+        return [replace(fix, context=self._context) for fix in adapted]
 
     @property
     def is_searched(self) -> bool:
@@ -168,25 +176,11 @@ class PodProblem(EditProblem):
         incident.waiting_is_enough = self._waiting_suffices
         return incident
 
-    def repeat(self, candidate: Candidate) -> Repetition | None:
-        return self.outcomes.repeat(candidate.edits, self.evidence.pod) if self.outcomes else None
-
-    def word(self, candidate: Candidate) -> Fix:
-        if self.priority_fix and candidate.edits == self.priority_fix.edits:
-            return describe_candidate(
-                candidate, wording_for(self.evidence.pod, self.evidence.cluster)
-            )
-        if outranks_displacers(candidate, self.facts):
-            candidate = candidate.with_rows(KEEPS_PLACE)
-        if self.names_victims and candidate.outcome and not candidate.harm:
-            candidate = candidate.with_rows(*eviction_rows(candidate.outcome, self.wording))
-        return describe_candidate(
-            candidate.with_rows(*self._usage_check_rows(candidate)), self.wording
-        )
-
     def with_remarks(self, fixes: Fixes) -> Fixes:
         """Add the "Do not ..." warnings, unless a fix contradicts them or the advice is to wait."""
-        removed_pods = {key for fix in fixes.items for key in (*fix.evicts, *_deleted_pods(fix))}
+        removed_pods = {
+            key for fix in fixes.items for key in (*fix.trial.evicts, *_deleted_pods(fix))
+        }
         offered = {fix.edits for fix in fixes.items}
         harmful = fixes.avoid if self.all_fixes else fixes.avoid[:_MAX_WARNINGS]
         avoid = [
@@ -203,7 +197,7 @@ class PodProblem(EditProblem):
         tempting = data_loss_warnings(self.evidence.pod, self.evidence.cluster, fixes.items)
         return replace(fixes, avoid=tuple(avoid), tempting=tuple(tempting))
 
-    def _fix_for_second_cause(self) -> Iterator[Candidate]:
+    def _fix_for_second_cause(self) -> Iterator[Fix]:
         """Yield the best fix that the pod's second cause would get alone, if it has such a cause.
 
         For a pod that the scheduler skips, as with a gate, that is what it would find if it tried.
@@ -219,10 +213,10 @@ class PodProblem(EditProblem):
         harmless = [fix for fix in candidates if not fix.harm]
         if best := min(harmless, key=lambda fix: sort_key(fix, problem.facts), default=None):
             if not best.manual_step:
-                best = replace(self._tested_after_repair(best), steps=(), may_fall_short=True)
-            yield replace(best, is_for_second_cause=True)
+                best = self._tested_after_repair(best).with_steps(()).in_doubt()
+            yield replace(best, relation=Relation.FOLLOW_UP)
 
-    def _tested_after_repair(self, fix: Candidate) -> Candidate:
+    def _tested_after_repair(self, fix: Fix) -> Fix:
         """Return a fix for the second cause with its outcome on the repaired nodes.
 
         It stays untested if the repair is not one of nodes alone.
@@ -235,20 +229,6 @@ class PodProblem(EditProblem):
         assumption = assumption_row("the fix above has worked")
         return tested.with_rows(assumption) if tested.outcome else fix
 
-    def _usage_check_rows(self, fix: Candidate) -> Iterator[Row]:
-        """Yield rows with the `kubectl top` command that shows whether a lower request will do.
-
-        There are none unless the fix lowers a request on a guess, and a replica is Ready to
-        measure.
-        """
-        cuts = (edit for edit in fix.edits if isinstance(edit, LowerRequest) and edit.proviso)
-        resources = sorted({edit.resource for edit in cuts}.intersection(MEASURED_RESOURCES))
-        if resources and fix.outcome and fix.outcome.ready_before:
-            check = checks.peak_use(
-                self.evidence.pod, join_names(resources), self.evidence.snapshot
-            )
-            yield from (row.as_detail() for row in check.rows)
-
     @property
     def _waiting_suffices(self) -> bool:
         """Whether the workload recovers, or the advice to wait works without an eviction."""
@@ -260,6 +240,41 @@ class PodProblem(EditProblem):
         )
         outcome = self.evidence.waiting_outcome if advises_waiting else None
         return outcome is not None and outcome.needs_no_help
+
+
+class _ForWaitingPod(InCluster, kw_only=True):
+    """The context of the fixes of a `PodProblem`, which adds some rows to the usual ones."""
+
+    facts: ProblemFacts
+    names_victims: bool
+
+    def describe(self, fix: Fix) -> Fix:
+        if outranks_displacers(fix, self.facts):
+            fix = fix.with_rows(KEEPS_PLACE)
+        if self.names_victims and fix.outcome and not fix.harm:
+            fix = fix.with_rows(*eviction_rows(fix.outcome, self.wording))
+        return super().describe(fix.with_rows(*self._usage_check_rows(fix)))
+
+    def _usage_check_rows(self, fix: Fix) -> Iterator[Row]:
+        """Yield rows with the `kubectl top` command that shows whether a lower request will do.
+
+        There are none unless the fix lowers a request on a guess, and a replica is Ready to
+        measure.
+        """
+        cuts = (edit for edit in fix.edits if isinstance(edit, LowerRequest) and edit.proviso)
+        resources = sorted({edit.resource for edit in cuts}.intersection(MEASURED_RESOURCES))
+        if resources and fix.outcome and fix.outcome.ready_before:
+            check = checks.peak_use(
+                self.wording.pod, join_names(resources), self.wording.cluster.snapshot
+            )
+            yield from (row.as_detail() for row in check.rows)
+
+
+class _ForAskedPriority(InCluster):
+    """The context of the priority that `preempt` is about, which has all its harm named."""
+
+    def describe(self, fix: Fix) -> Fix:
+        return describe_fix(fix, wording_for(self.wording.pod, self.wording.cluster))
 
 
 def _deleted_pods(fix: Fix) -> Iterator[str]:

@@ -12,9 +12,9 @@ solves the whole problem, and `is_partial` if the outcome shows that it does not
 from collections.abc import Iterable
 from typing import Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import Edit, Edits, PodEdit, are_supported
 from kschedx.advice.edits.whole_resizes import with_whole_resizes
+from kschedx.advice.fix import Fix
 from kschedx.advice.harm import forbidden_reason
 from kschedx.advice.remedies.autoscaler.pools import adds_autoscaled_node
 from kschedx.advice.remedies.autoscaler.remedy import adapt_to_autoscaler
@@ -24,7 +24,7 @@ from kschedx.advice.trials.fix_rule import DOES_NOT_HELP
 from kschedx.advice.trials.incident import Incident, Proposal, add_to_fixes
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.review import Review
-from kschedx.advice.trials.search import Trial
+from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import cached_property, replace
 from kschedx.diagnosis.explain.investigation import Investigation
 from kschedx.model.cluster.mutations.addition import changes_additions
@@ -85,13 +85,13 @@ class PodIncident(Incident):
     def outcome(self, edits: Edits, wanted: WantedOutcome = WantedOutcome.ANY) -> Outcome | None:
         return self.outcomes.of(edits, self.pod, wanted) if self.outcomes else None
 
-    def tested(self, candidate: Candidate) -> Candidate:
+    def tested(self, candidate: Fix) -> Fix:
         return super().tested(candidate) if self.outcomes else candidate
 
     def can_make(self, edit: Edit) -> bool:
         return True
 
-    def solve(self) -> list[Candidate]:
+    def solve(self) -> list[Fix]:
         """Ask all remedies, and return their candidates, each with its outcome."""
         for remedy in remedies():
             self._consider(remedy.propose(self))
@@ -107,13 +107,13 @@ class PodIncident(Incident):
         partial_fixes = []
         has_worked = False
         for proposal in proposals:
-            if isinstance(proposal, Candidate):
+            if isinstance(proposal, Fix):
                 self._keep(proposal)  # the remedy has examined it itself
                 continue
             fix = self._simulate_proposal(proposal)
             if fix is None:
                 continue
-            if fix.complete:
+            if fix.solves_problem:
                 self._keep(fix)
                 has_worked = True
             elif self._gets_further_than_waiting(fix):
@@ -123,15 +123,15 @@ class PodIncident(Incident):
         if partial_fixes and not has_worked:
             self._keep(max(partial_fixes, key=lambda fix: fix.outcome.ready if fix.outcome else 0))
 
-    def _simulate_proposal(self, proposal: Edits | Trial) -> Candidate | None:
+    def _simulate_proposal(self, proposal: Edits | ProposedEdits) -> Fix | None:
         """Return a candidate with the edits and their outcome; None if not worth a simulation."""
-        trial = proposal if isinstance(proposal, Trial) else Trial(proposal)
-        candidate = Candidate(trial.edits)
+        trial = proposal if isinstance(proposal, ProposedEdits) else ProposedEdits(proposal)
+        candidate = Fix(trial.edits)
         if not trial.edits or self.outcomes is None or self.waiting_is_enough:
             return None
         if not are_supported(trial.edits, self.cluster.snapshot):
             return None
-        if any(fix.complete and fix.codes == candidate.codes for fix in self.fixes):
+        if any(fix.solves_problem and fix.codes == candidate.codes for fix in self.fixes):
             return None  # a fix with the same kinds of edits works already
         if not self.review.is_worth_simulating(candidate, self.fixes):
             return None
@@ -143,14 +143,14 @@ class PodIncident(Incident):
             candidate = self.outcomes.with_least_amounts(candidate, self.pod)
         return candidate.with_harm(forbidden_reason(candidate.edits, self.pod, self.cluster))
 
-    def _gets_further_than_waiting(self, fix: Candidate) -> bool:
+    def _gets_further_than_waiting(self, fix: Fix) -> bool:
         """Return whether a harmless partial fix gets more pods Ready than doing nothing does."""
         if not (fix.is_partial and fix.outcome) or fix.harm or fix.edits[0].scales_to:
             return False  # a fix that scales a workload counts only if it is complete
         without_fix = self.outcome(())
         return without_fix is not None and fix.outcome.ready > without_fix.ready
 
-    def _keep(self, candidate: Candidate) -> None:
+    def _keep(self, candidate: Fix) -> None:
         """Add the candidate to the fixes, unless they have the same edits already."""
         # The same edits may be kept both as harmful and as harmless: undoing the change that is
         # to blame is harmless, even if that edit does harm otherwise.
@@ -197,7 +197,7 @@ class NewPodIncident(PodIncident):
         autoscaling = self.outcomes.control_plane.autoscaling if self.outcomes else None
         return autoscaling.model_for(self.cluster_with_all_pods) if autoscaling else None
 
-    def _keep(self, candidate: Candidate) -> None:
+    def _keep(self, candidate: Fix) -> None:
         # The pod and its claims do not exist yet, so there is nothing to wait for or to look at.
         if candidate.manual_step is None or candidate.manual_step.changes:
             super()._keep(candidate)

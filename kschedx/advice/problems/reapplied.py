@@ -4,8 +4,9 @@ For some findings the fix needs no search: a claim can grow once its StorageClas
 The fix counts as simulated only if the finding is then gone, and no other takes its place.
 """
 
-from kschedx.advice.candidate import Candidate
+from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.manifest_steps import budget_without_jobs
+from kschedx.advice.trial import Proof
 from kschedx.base.record import replace
 from kschedx.base.work import Allowance, SearchKind
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
@@ -25,7 +26,7 @@ from kschedx.replay.apiserver.claim_sizes import SIZE_FIELD
 from kschedx.replay.apiserver.corrections import FieldCorrection
 
 
-def tested_by_reapplying(fix: Candidate, origin: RiskOrigin, applied: SimulatedApply) -> Candidate:
+def tested_by_reapplying(fix: Fix, origin: RiskOrigin, applied: SimulatedApply) -> Fix:
     """Return the fix for `origin` as a simulated one if it works, and otherwise as it is."""
     facts = origin.facts
     plan = applied.plan
@@ -34,7 +35,7 @@ def tested_by_reapplying(fix: Candidate, origin: RiskOrigin, applied: SimulatedA
         selector = as_document(budget.spec)["selector"]
         correction = FieldCorrection(origin.object, path=("spec", "selector"), value=selector)
         if _is_free_of_risks(origin.object, plan.corrected([correction]), applied):
-            return replace(fix, replayed=True)
+            return fix.with_trial(proof=Proof.SOLVES)
     elif isinstance(facts, RefusedChange) and facts.refused.field == SIZE_FIELD and fix.commands:
         claim = plan.before.get(
             PersistentVolumeClaim, f"{origin.object.namespace}/{origin.object.name}"
@@ -45,7 +46,7 @@ def tested_by_reapplying(fix: Candidate, origin: RiskOrigin, applied: SimulatedA
         cluster = plan.before.with_objects([replace(fixed_size, allow_volume_expansion=True)])
         if _is_free_of_risks(origin.object, plan.in_cluster(cluster), applied):
             assumption = assumption_row(f"{driver_of(fixed_size, cluster)} expands the volume")
-            return replace(fix, replayed=True).with_rows(assumption)
+            return fix.with_trial(proof=Proof.SOLVES).with_rows(assumption)
     return fix
 
 

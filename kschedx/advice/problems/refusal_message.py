@@ -5,9 +5,8 @@ field is immutable. The message gives the API server's reason and, if one is kno
 the change anyway.
 """
 
-from kschedx.advice.candidate import Candidate
-from kschedx.advice.pipeline import advise
-from kschedx.advice.problems.corrected import RefusedFieldProblem
+from kschedx.advice.fix import Fix
+from kschedx.advice.pipeline import ManualProblem, advise
 from kschedx.advice.remedies.corrections.refused_fields import (
     fix_for_refused_field,
     may_keep_old_value,
@@ -15,7 +14,7 @@ from kschedx.advice.remedies.corrections.refused_fields import (
 from kschedx.model.api.validation import InvalidField
 
 
-def refusal_message(refused: InvalidField, fix: Candidate | None = None) -> str:
+def refusal_message(refused: InvalidField, fix: Fix | None = None) -> str:
     """Return the sentences that say why the API server rejects a field, and what to do.
 
     `fix` is a simulated workaround, if the caller has one. Otherwise the field's usual manual fix
@@ -29,7 +28,7 @@ def refusal_message(refused: InvalidField, fix: Candidate | None = None) -> str:
     sentences = [f"{reason}."]
     if may_keep_old_value(refused, fix):
         sentences.append("Either keep the old value, or do this.")
-    sentences.extend(worded.text for worded in advise(RefusedFieldProblem([fix])).items)
+    sentences.extend(worded.text for worded in advise(ManualProblem([fix])).items)
     if fix.commands:
         sentences.append(", then ".join(step.command or step.message for step in fix.steps))
     return " ".join(filter(None, sentences))

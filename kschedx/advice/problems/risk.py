@@ -15,17 +15,16 @@ from functools import partial
 from itertools import islice
 from typing import Final, Self
 
-from kschedx.advice.candidate import Candidate
-from kschedx.advice.edits.edit import Edits
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.moves import replicas
 from kschedx.advice.edits.rollback import CorrectChange
-from kschedx.advice.fix import Fix, Fixes
+from kschedx.advice.fix import Fix, Relation
+from kschedx.advice.fixes import Fixes
 from kschedx.advice.pipeline import AdviceProblem, ManualProblem, advise
 from kschedx.advice.problems.change_fixes import ChangeFixes
 from kschedx.advice.problems.change_incident import has_remedies, solve_goal
 from kschedx.advice.problems.same_cause import merge_goals_by_cause
-from kschedx.advice.problems.tried_fix import TriedFix
+from kschedx.advice.problems.with_change import WithChange
 from kschedx.advice.remedies.drains.manual import last_resort_fixes
 from kschedx.advice.remedies.drains.remedy import advice_for_drain
 from kschedx.advice.remedies.manifest_steps import manual_fixes_for_origin
@@ -38,13 +37,13 @@ from kschedx.advice.remedies.rollout_steps import (
     rollback_for_stuck_rollout,
     steps_to_continue_rollout,
 )
-from kschedx.advice.repetition import Repetition
-from kschedx.advice.trials.culprit import KEEPS_PLACE, outranks_displacers
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.goal import Goal
+from kschedx.advice.trials.in_cluster import InCluster
+from kschedx.advice.trials.places import MAX_SHOWN
 from kschedx.advice.trials.review import Review
-from kschedx.advice.trials.search import Trial
-from kschedx.advice.wording.fixes import describe_candidate, wording_for
+from kschedx.advice.trials.search import ProposedEdits
+from kschedx.advice.wording.fixes import wording_for
 from kschedx.base.record import cached_property, field, replace
 from kschedx.base.work import Allowance, SearchKind
 from kschedx.changes.detection.detectors.availability import preemptors_of
@@ -82,12 +81,8 @@ class RiskProblem(AdviceProblem):
 
     That problem is asked for candidates if the remedies find no fix.
     """
-    _origin_problems: dict[Edits, AdviceProblem] = field(default_factory=dict)
-    """For the edits that came from the origin's problem, that problem, which also words them."""
     _searched_goals: list[Goal] = field(default_factory=list)
     """The goals that have been searched; only the one that gave the fixes, once there is one."""
-    _tried: dict[Edits, TriedFix] = field(default_factory=dict)
-    """For the edits of each simulated candidate, their simulation."""
 
     @classmethod
     def of_change(cls, result: ChangeResult, *, wants_all: bool) -> Self:
@@ -106,19 +101,23 @@ class RiskProblem(AdviceProblem):
     def of_goal(cls, goal: Goal) -> Self:
         return cls(goal.risk, [goal])
 
+    @property
+    def shown_count(self) -> int:
+        return self.goals[0].shown_fix_count if self.goals else MAX_SHOWN
+
     @cached_property
     def facts(self) -> ProblemFacts:
         if not self.goals:
             return ProblemFacts(is_refusal=self.risk.code is RiskCode.REFUSED)
         return _facts_of(self.goals[0])
 
-    def propose(self, review: Review) -> list[Candidate]:
+    def propose(self, review: Review) -> list[Fix]:
         """Search the goals in order, until one has a harmless fix.
 
         If that goal is about another risk than `risk`, or if no goal has such a fix, the steps
         that a person can take about `risk` come first.
         """
-        fallbacks: list[Candidate] = []
+        fallbacks: list[Fix] = []
         # The block ends early if it uses up its allowance of work.
         with Allowance(SearchKind.FIXES):
             for goal in islice(merge_goals_by_cause(self.goals), _MAX_GOALS):
@@ -132,16 +131,18 @@ class RiskProblem(AdviceProblem):
                 else:
                     note = Row(Label.NOTE, f"this is only for another risk: {goal.risk.clause}")
                     for fix in candidates:
-                        fallbacks.append(replace(fix.with_rows(note), is_for_lesser_risk=True))
+                        fallbacks.append(
+                            replace(fix.with_rows(note), relation=Relation.FOR_LESSER_RISK)
+                        )
                     break
         return [*self._fallback_candidates(review), *fallbacks]
 
-    def _candidates_for_goal(self, goal: Goal, review: Review) -> list[Candidate]:
+    def _candidates_for_goal(self, goal: Goal, review: Review) -> list[Fix]:
         """Return what the search finds for one goal, with the steps that are not simulated."""
         self._searched_goals.append(goal)
         solved = solve_goal(goal, review)
         stuck = goal.rollout
-        harmless = [self._add_steps_and_costs(fix, goal) for fix in solved if not fix.harm]
+        harmless = [_in_context(fix, goal) for fix in solved if not fix.harm]
         if stuck is not None:
             harmless += advice_for_rollout(stuck, tuple(harmless))
             rollouts = self.result.rollouts if self.result else ()
@@ -152,17 +153,12 @@ class RiskProblem(AdviceProblem):
             )
             if can_roll_back:
                 harmless += rollback_for_stuck_rollout(stuck)
-        return [*advice_for_drain(goal, harmless), *(fix for fix in solved if fix.harm)]
+        return [
+            *advice_for_drain(goal, harmless),
+            *(_as_warning(fix, goal) for fix in solved if fix.harm),
+        ]
 
-    def _add_steps_and_costs(self, candidate: Candidate, goal: Goal) -> Candidate:
-        """Return a simulated candidate with its steps and costs, and remember its simulation."""
-        if not candidate.replayed:
-            return candidate
-        latest_by_edits = {tried.trial.edits: tried for tried in goal.simulated_trials.values()}
-        self._tried[candidate.edits] = TriedFix(latest_by_edits[candidate.edits])
-        return self._tried[candidate.edits].with_steps_and_costs(candidate)
-
-    def _fallback_candidates(self, review: Review) -> Iterator[Candidate]:
+    def _fallback_candidates(self, review: Review) -> Iterator[Fix]:
         """Yield what a person can do about a risk that no edit removes."""
         if (result := self.result) is None:
             return
@@ -177,48 +173,7 @@ class RiskProblem(AdviceProblem):
             problem = self.make_origin_problem(self.risk.origin)
             if problem.facts.pod is not None:
                 review.problem = problem.facts
-            for candidate in problem.propose(review):
-                self._origin_problems[candidate.edits] = problem
-                yield candidate
-
-    def simulate(self, candidate: Candidate) -> Candidate:
-        problem = self._origin_problems.get(candidate.edits)
-        return problem.simulate(candidate) if problem else candidate
-
-    def _trial_of(self, candidate: Candidate) -> TriedFix | None:
-        """Return the simulation of the change with the candidate's edits; None if there is none."""
-        # A candidate with a context of its own, such as a rollback, was simulated in another way.
-        if not candidate.replayed or candidate.context or candidate.edits in self._origin_problems:
-            return None
-        return self._tried.get(candidate.edits)
-
-    def repeat(self, candidate: Candidate) -> Repetition | None:
-        trial = self._trial_of(candidate)
-        return trial.repeat() if trial else None
-
-    def works_in_all_orders(self, candidate: Candidate, place: int) -> bool:
-        """Return whether a fix works in all orders of events. Only shown fixes are tested."""
-        trial = self._trial_of(candidate)
-        if trial is None or not candidate.complete or place >= trial.tried.goal.shown_fix_count:
-            return True
-        return trial.tried.holds_in_all_orders
-
-    def word(self, candidate: Candidate) -> Fix:
-        if problem := self._origin_problems.get(candidate.edits):
-            return problem.word(candidate)
-        if candidate.harm:
-            goal = self._searched_goals[0]
-            # For a rollout, names omit the pod's namespace. Otherwise they are written in full.
-            wording = wording_for(goal.pod(), goal.cluster, None if goal.rollout else "")
-            return describe_candidate(candidate, wording)
-        trial = self._trial_of(candidate)
-        if trial is None:
-            if candidate.context:
-                return describe_candidate(candidate, candidate.context)
-            return Fix.of(candidate)
-        if outranks_displacers(candidate, self.facts):
-            candidate = candidate.with_rows(KEEPS_PLACE)
-        return trial.describe_fix(candidate)
+            yield from problem.propose(review)
 
     def with_remarks(self, fixes: Fixes) -> ChangeFixes:
         """Add what the trials have shown about a rollout or a drain that is stuck."""
@@ -229,8 +184,8 @@ class RiskProblem(AdviceProblem):
         helping_codes = {fix.codes for fix in fixes.items}
         simulated: list[Fix] = []
         if goal.rollout:
-            simulated = [fix for fix in fixes.items if fix.replayed and _has_plain_edits(fix)]
-        rollouts = {fix.edits: goal.simulate(Trial(fix.edits)).rollout for fix in simulated}
+            simulated = [fix for fix in fixes.items if fix.is_simulated and _has_plain_edits(fix)]
+        rollouts = {fix.edits: goal.simulate(ProposedEdits(fix.edits)).rollout for fix in simulated}
         failures = goal.failed | goal.impossible
         return replace(
             change_fixes,
@@ -242,6 +197,21 @@ class RiskProblem(AdviceProblem):
             ),
             later_obstacle=later_obstacle(goal),
         )
+
+
+def _in_context(fix: Fix, goal: Goal) -> Fix:
+    """Return a simulated fix with its price, in the context of its simulation with the change."""
+    if not fix.is_simulated or isinstance(fix.context, InCluster):
+        return fix  # it was simulated in another way, as a rollback is
+    latest_by_edits = {tried.trial.edits: tried for tried in goal.simulated_trials.values()}
+    return WithChange(latest_by_edits[fix.edits], _facts_of(goal)).priced(fix)
+
+
+def _as_warning(fix: Fix, goal: Goal) -> Fix:
+    """Return a harmful fix with a context that describes it."""
+    # For a rollout, names omit the pod's namespace. Otherwise they are written in full.
+    wording = wording_for(goal.pod(), goal.cluster, None if goal.rollout else "")
+    return replace(fix, context=InCluster(wording))
 
 
 def _has_plain_edits(fix: Fix) -> bool:

@@ -10,7 +10,7 @@ from typing import Final
 
 from kschedx.advice.fix import Fix
 from kschedx.advice.trials.goal import Goal, SimulatedTrial
-from kschedx.advice.wording.joint_fixes import with_parts, with_result_row
+from kschedx.advice.wording.joint_fixes import with_result_row, with_words_of_parts
 from kschedx.base.record import replace
 from kschedx.base.words import inflect, join_few_names
 from kschedx.changes.detection.runs import drain_in
@@ -85,7 +85,4 @@ def joint_fix(fix: Fix, parts: Sequence[Fix], tried: SimulatedTrial) -> Fix:
     elif is_rollout and tried.same_cause_results:
         rollout_count = len(tried.same_cause_results) + 1
         fix = with_result_row(fix, f"{both_or_all(rollout_count)} rollouts complete")
-    edited = tried.goal.edits_of_others(tried.trial)
-    return with_parts(
-        fix, parts, [goal.name for goal in tried.goal.same_cause_goals if goal.owner in edited]
-    )
+    return with_words_of_parts(fix, parts)

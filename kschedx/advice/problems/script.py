@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from itertools import takewhile
 from typing import Any, Final
 
-from kschedx.advice.candidate import Candidate
+from kschedx.advice.fix import Fix
 from kschedx.advice.pipeline import AdviceProblem, ManualProblem, advise
 from kschedx.advice.problems.change_fixes import ChangeFixes
 from kschedx.advice.problems.corrected import CorrectedProblem
@@ -120,7 +120,7 @@ def _with_workarounds(corrected: CorrectionResult, run: SimulatedScript) -> Corr
     return replace(corrected, mistake_fixes=(*workarounds, *corrected.mistake_fixes))
 
 
-def _workarounds(run: SimulatedScript) -> Iterator[Candidate]:
+def _workarounds(run: SimulatedScript) -> Iterator[Fix]:
     """Yield one fix with the workarounds for the first command that the API server refuses.
 
     The command's objects are treated as manifests, so that the search of `check` can be used.

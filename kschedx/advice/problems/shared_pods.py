@@ -10,16 +10,17 @@ from collections.abc import Iterator, Sequence
 from itertools import islice
 from typing import Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import PodEdit, Wording, apply_all
 from kschedx.advice.edits.resources import LowerAmount
 from kschedx.advice.fix import Fix
-from kschedx.advice.problems.edit_problem import EditProblem
+from kschedx.advice.pipeline import AdviceProblem
 from kschedx.advice.remedies.moves.plans import MAX_PODS_TO_PLACE
 from kschedx.advice.remedies.moves.search import MoveSearch
 from kschedx.advice.remedies.new_nodes.counts import NodePlan, find_competitors, plan_nodes
 from kschedx.advice.remedies.new_nodes.models import node_copy_edits
 from kschedx.advice.remedy_kinds import RemedyKind, Side
+from kschedx.advice.trial import Proof
+from kschedx.advice.trials.in_cluster import InCluster
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.review import Review
 from kschedx.advice.wording.fixes import wording_for
@@ -42,7 +43,7 @@ _MAX_MODELS: Final = 3
 """The most existing nodes that are tried as the model of the new ones."""
 
 
-class SharedProblem(EditProblem):
+class SharedProblem(AdviceProblem):
     """The problem of giving a node to all of `pods`, which lack the same room."""
 
     pods: Sequence[Pod]
@@ -54,29 +55,32 @@ class SharedProblem(EditProblem):
     """Whether a fix may move running pods to other nodes."""
 
     @cached_property
-    def wording(self) -> Wording:
-        return wording_for(self.pods[0], self.cluster, namespace="")  # names are written in full
+    def _context(self) -> InCluster:
+        return InCluster(wording_for(self.pods[0], self.cluster, namespace=""))  # full names
 
-    def propose(self, review: Review) -> Iterator[Candidate]:
+    def propose(self, review: Review) -> Iterator[Fix]:
         views = [self.cluster.waiting[pod.key] for pod in self.pods]
         if new_nodes := next(self._candidates_with_new_nodes(views), None):
             growth = self._with_outcome(new_nodes)
             yield growth
             # If an existing pool can simply grow, skip the search for moves.
-            if growth.complete and self.simulate(growth).remedy_kind is RemedyKind.GROW_POOL:
+            if (
+                growth.solves_problem
+                and self._context.priced(growth).remedy_kind is RemedyKind.GROW_POOL
+            ):
                 return
         if self.may_move and len(views) <= MAX_PODS_TO_PLACE:
             moves = tuple(MoveSearch(views, self.cluster, self.scheduler).harmless_plan.moves)
             if moves:
-                yield self._with_outcome(Candidate(moves))
+                yield self._with_outcome(Fix(moves))
 
-    def _with_outcome(self, candidate: Candidate) -> Candidate:
+    def _with_outcome(self, candidate: Fix) -> Fix:
         """Return the candidate with its simulated outcome; marked as unsure if there is none."""
         outcomes = self.outcomes if _can_afford_simulation(self.cluster) else None
         outcome = outcomes.of_group(candidate.edits, self.pods) if outcomes else None
-        return candidate.with_outcome(outcome)
+        return replace(candidate, context=self._context).with_outcome(outcome)
 
-    def _candidates_with_new_nodes(self, views: Sequence[PodView]) -> Iterator[Candidate]:
+    def _candidates_with_new_nodes(self, views: Sequence[PodView]) -> Iterator[Fix]:
         """Yield candidates that add enough copies of an existing node for all the pods."""
         cluster = self.cluster
         scheduler = self.scheduler
@@ -90,7 +94,7 @@ class SharedProblem(EditProblem):
             plan = plan_nodes(node_edit, [*views, *competitors], cluster, scheduler)
             if pods[0].key not in plan.placed:
                 continue
-            candidate = Candidate(plan.edits, is_estimate=plan.is_estimate)
+            candidate = Fix(plan.edits).with_trial(is_estimate=plan.is_estimate)
             if not _can_afford_simulation(cluster):
                 candidate = candidate.with_rows(*_doubt_rows(plan, pods))
             yield candidate
@@ -140,14 +144,17 @@ def for_all_workloads(
 
     rows = (
         result_row(f"{prefix}{describe_scheduled_pods(outcome)}"),
-        *(dip.row for dip in fix.dips),
-        *(Row(Label.HARM, text) for text in fix.drawbacks),
+        *(dip.row for dip in fix.trial.price.dips),
+        *(Row(Label.HARM, text) for text in fix.trial.price.drawbacks),
         *eviction_rows(outcome, Wording(cluster, "", pods[0])),
     )
     falls_short = outcome.placed < outcome.waiting
     # The fix's outcome and its test of the next rollout were only for the first workload.
-    fix = replace(fix, repetition=None, outcome=None)
-    return replace(fix, may_fall_short=falls_short, notes=tuple(dict.fromkeys(rows)))
+    proof = Proof.UNCERTAIN if falls_short else Proof.SOLVES
+    fix = fix.with_trial(
+        proof=proof if fix.is_simulated else Proof.UNTESTED, repetition=None, outcome=None
+    )
+    return replace(fix, notes=tuple(dict.fromkeys(rows)))
 
 
 def _can_afford_simulation(cluster: ClusterView) -> bool:

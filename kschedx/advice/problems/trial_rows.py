@@ -129,11 +129,11 @@ def early_rollout_rows(fix: Fix, tried: SimulatedTrial, wording: Wording) -> Ite
     if not restart.starts_rollout:
         return
     rows = [Row(Label.HARM, "the patch starts a rollout at once, before your change")]
-    if restart.dip and not fix.dips:
+    if restart.dip and not fix.trial.price.dips:
         rows.append(restart.dip.row)
     if restart.dip and not restart.dip.lowest and has_own_rollout:
         rows.append(Row(Label.NOTE, "to be down only once, make this edit a part of your change"))
-    yield from (replace(row, is_only_for_patch=True) for row in rows)
+    yield from rows
 
 
 def _is_remainder_of_loss(risk: Risk, goal: Goal) -> bool:

@@ -8,19 +8,17 @@ This module replaces them with simulated fixes where it can, such as a higher qu
 
 from collections.abc import Callable, Sequence
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.rollback import UndoRollout
 from kschedx.advice.fix import Fix
 from kschedx.advice.pipeline import AdviceProblem
-from kschedx.advice.prices import with_price_and_context
 from kschedx.advice.remedies.diagnosis_steps.proposals import Proposals
 from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import save_objects_step
 from kschedx.advice.remedies.diagnosis_steps.simulated import simulated_step
-from kschedx.advice.repetition import Repetition
 from kschedx.advice.trials.facts import ProblemFacts, is_in_rollout
+from kschedx.advice.trials.in_cluster import InCluster
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.review import Review
-from kschedx.advice.wording.fixes import describe_candidate, wording_for
+from kschedx.advice.wording.fixes import wording_for
 from kschedx.base.record import cached_property, replace
 from kschedx.diagnosis.explain.diagnoses.workloads.dead_nodes import HeldByDeadNode
 from kschedx.diagnosis.explain.diagnoses.workloads.refusals import Refused
@@ -76,26 +74,15 @@ class WorkloadProblem(AdviceProblem):
             exceeds_quota=exceeds_quota,
         )
 
-    def propose(self, review: Review) -> list[Candidate]:
+    def propose(self, review: Review) -> list[Fix]:
         snapshot = self.investigation.evidence.snapshot
-        manual = list(map(Candidate.of_manual_step, Proposals(self.investigation).manual_steps))
+        manual = list(map(Fix.of_manual_step, Proposals(self.investigation).manual_steps))
         candidates = self._best_candidates(manual, review)
         if snapshot.unknown and candidates != manual:
             # Fields that the snapshot lacks could defeat any simulated fix. So offer only the
             # manual steps, and ask the user to save the complete objects.
-            return [*manual, Candidate.of_manual_step(save_objects_step(snapshot))]
+            return [*manual, Fix.of_manual_step(save_objects_step(snapshot))]
         return candidates
-
-    def repeat(self, candidate: Candidate) -> Repetition | None:
-        if candidate.context is None:
-            return None  # without a `context`, there is no pod with which to simulate the fix
-        outcomes = OutcomeSimulator(self._plane, self.investigation.evidence.cluster)
-        return outcomes.repeat(candidate.edits, candidate.context.pod)
-
-    def word(self, candidate: Candidate) -> Fix:
-        if candidate.context:
-            return describe_candidate(candidate, candidate.context)
-        return Fix.of(candidate)
 
     @cached_property
     def _plane(self) -> ControlPlane:
@@ -103,7 +90,11 @@ class WorkloadProblem(AdviceProblem):
         plane.known_cluster = self.investigation.evidence.cluster
         return plane
 
-    def _best_candidates(self, manual: list[Candidate], review: Review) -> list[Candidate]:
+    @cached_property
+    def _outcomes(self) -> OutcomeSimulator:
+        return OutcomeSimulator(self._plane, self.investigation.evidence.cluster)
+
+    def _best_candidates(self, manual: list[Fix], review: Review) -> list[Fix]:
         """Return the best candidates for the diagnosis: simulated ones, or else `manual`."""
         evidence = self.investigation.evidence
         diagnosis = self.investigation.diagnosis
@@ -117,7 +108,7 @@ class WorkloadProblem(AdviceProblem):
             solver = RefusalSolver(workload, evidence.snapshot, self._plane)
             solved = solver.solve(review, self.investigation)
             wording = solver.wording(new=False)
-            candidates = [with_price_and_context(fix, wording) for fix in solved]
+            candidates = list(map(InCluster(wording, self._outcomes).priced, solved))
             may_roll_back = isinstance(diagnosis, Refused)
         elif isinstance(diagnosis, SelectsNoNode) and isinstance(workload, Workload):
             candidates = self._simulated(manual, _new_pod_of(workload))
@@ -136,15 +127,13 @@ class WorkloadProblem(AdviceProblem):
         others = [fix for fix in candidates if UndoRollout not in map(type, fix.all_edits)]
         return [*others, rollback]
 
-    def _simulated(self, manual: list[Candidate], pod: Pod) -> list[Candidate]:
+    def _simulated(self, manual: list[Fix], pod: Pod) -> list[Fix]:
         """Return the manual steps, those with edits simulated for the workload of `pod`."""
-        cluster = self.investigation.evidence.cluster
-        outcomes = OutcomeSimulator(self._plane, cluster)
-        candidates = (simulated_step(fix, pod, outcomes) for fix in manual)
-        wording = wording_for(pod, cluster)
-        return [with_price_and_context(fix, wording) if fix.replayed else fix for fix in candidates]
+        context = InCluster(wording_for(pod, self.investigation.evidence.cluster), self._outcomes)
+        fixes = (simulated_step(fix, pod, self._outcomes) for fix in manual)
+        return [context.priced(fix) if fix.is_simulated else fix for fix in fixes]
 
-    def _with_patch(self, candidate: Candidate) -> Candidate:
+    def _with_patch(self, candidate: Fix) -> Fix:
         """Add a patch command to a manual step that corrects a value or changes the strategy.
 
         The command is derived from a pod that is not Ready. Other candidates stay as they are.
@@ -157,10 +146,10 @@ class WorkloadProblem(AdviceProblem):
             and step
             and any(edit.corrects_misspelling or edit.changes_strategy for edit in step.edits)
         ):
-            return with_price_and_context(candidate, wording_for(pod, evidence.cluster))
+            return InCluster(wording_for(pod, evidence.cluster)).priced(candidate)
         return candidate
 
-    def _rollback(self, workload: Rollable, manual: Sequence[Candidate]) -> Candidate | None:
+    def _rollback(self, workload: Rollable, manual: Sequence[Fix]) -> Fix | None:
         """Return the rollback of a rollout that is under way; None if there is none that helps.
 
         The API server must accept the old pods, and the simulated rollback must complete.
@@ -191,13 +180,13 @@ class WorkloadProblem(AdviceProblem):
             is_cause = any(
                 candidate.repairs_cause for candidate in manual if undo in candidate.all_edits
             )
-            return Candidate.of_manual_step(undo.as_manual_step(is_cause=is_cause))
+            return Fix.of_manual_step(undo.as_manual_step(is_cause=is_cause))
         pod = next(iter(started_unready_pods(pods)), _new_pod_of(workload))
-        fix = rollback_fix(undo, pod, workload, OutcomeSimulator(self._plane, cluster))
+        fix = rollback_fix(undo, pod, workload, self._outcomes)
         # The earlier revision of a DaemonSet may select no node either.
         if fix is None or (fix.outcome and not fix.outcome.wanted):
             return None
-        return with_price_and_context(fix, wording_for(pod, cluster))
+        return InCluster(wording_for(pod, cluster), self._outcomes).priced(fix)
 
 
 def _new_pod_of(workload: Workload) -> Pod:

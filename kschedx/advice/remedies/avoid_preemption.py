@@ -20,7 +20,7 @@ from kschedx.advice.remedies.stop_old_pod_first import strategies_without_surge
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.goal import Goal
 from kschedx.advice.trials.incident import Proposal
-from kschedx.advice.trials.search import Trial
+from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import replace
 from kschedx.changes.detection.detectors.availability import preemptors_of
 from kschedx.changes.verdicts.risk import RiskCode
@@ -87,10 +87,10 @@ def propose_against_preemption(goal: Goal) -> Iterator[Proposal]:
             for strategy in islice(strategies_without_surge(workload), 1):
                 yield (strategy,)
         cuts = _smaller_requests(workload, world.initial.store.workloads.get(Owner.of(workload)))
-        yield Trial(tuple(cuts), owner=preemptor)
+        yield ProposedEdits(tuple(cuts), owner=preemptor)
         # An empty `priority_class` means that the class has to be created.
         never_preempt = NeverPreempt(min(priority, MAX_USER_PRIORITY), priority_class="")
-        yield Trial((never_preempt,), owner=preemptor)
+        yield ProposedEdits((never_preempt,), owner=preemptor)
 
     # For a lasting loss of pods, the usual remedies for missing pods propose more room.
     if goal.risk.code is not RiskCode.LOSS:
@@ -131,7 +131,7 @@ REMEDY: Final = Remedy(
 )
 
 
-def propose_more_room(goal: Goal) -> Iterator[Trial]:
+def propose_more_room(goal: Goal) -> Iterator[ProposedEdits]:
     """Yield trials that make room before the change: by moving pods, and then with new nodes."""
     yield from moves.propose_moves_before_change(goal)
     yield from new_nodes.propose_nodes_before_change(goal)

@@ -9,9 +9,9 @@ keeps its maximum while the pods are above their target.
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.edits.workloads import ReduceReplicas, ScaleDown
+from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedies.stop_old_pod_first import strategies_without_surge
 from kschedx.advice.trials.culprit import takes_back_culprit
@@ -110,17 +110,17 @@ def _for_too_few_domains(incident: Incident) -> Iterator[Proposal]:
             yield scale_down, strategy
 
 
-def shrinks_stateful_set(candidate: Candidate, problem: ProblemFacts) -> bool:
+def shrinks_stateful_set(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether a possible fix takes replicas from a StatefulSet that has claims.
 
     A fix that only undoes a recent scale-up does not count.
     """
     has_claims = problem.workload is not None and bool(problem.workload.claim_templates)
-    is_fewer = candidate.replayed and ReduceReplicas.code in candidate.codes
+    is_fewer = candidate.is_simulated and ReduceReplicas.code in candidate.codes
     return has_claims and is_fewer and not takes_back_culprit(candidate, problem)
 
 
-def caps_busy_autoscaler(candidate: Candidate, problem: ProblemFacts) -> bool:
+def caps_busy_autoscaler(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether a possible fix lowers the maximum of an autoscaler whose pods are busy."""
     if problem.cluster is None:
         return False

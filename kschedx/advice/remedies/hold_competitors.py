@@ -13,7 +13,7 @@ from kschedx.advice.edits.moves import HoldNewPods, HoldPods
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trials.goal import Goal
 from kschedx.advice.trials.incident import Proposal
-from kschedx.advice.trials.search import Trial
+from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import replace
 from kschedx.changes.scenarios.rollout.report import RolloutRun
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
@@ -32,15 +32,15 @@ def _for_stuck_rollout(goal: Goal) -> Iterator[Proposal]:
     if stuck.new_pod is not None:
         # The competitor is a pod that another workload would create during the rollout.
         without_new_pod = replace(stuck.worst.rollout, arrivals={})
-        yield Trial((HoldNewPods(stuck.new_pod.owner),), scenario=without_new_pod)
+        yield ProposedEdits((HoldNewPods(stuck.new_pod.owner),), scenario=without_new_pod)
     yield from _hold_edits(goal, stuck)
 
 
 def _hold_edits(goal: Goal, stuck: StuckRollout) -> Iterator[Edits]:
     """Yield the edit that holds back as few waiting pods as the rollout needs to get room."""
 
-    def trial_holding(pods: Iterable[str]) -> Trial:
-        return Trial((HoldPods(tuple(pods), suggests_gate=_supports_gates(stuck)),))
+    def trial_holding(pods: Iterable[str]) -> ProposedEdits:
+        return ProposedEdits((HoldPods(tuple(pods), suggests_gate=_supports_gates(stuck)),))
 
     held_pods = dict.fromkeys(_pending_competitors(stuck, stuck.run))  # an ordered set
     if not held_pods:

@@ -8,10 +8,10 @@ them, and offers those that work as fixes.
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.edit import Edit, Edits
 from kschedx.advice.edits.nodes import LabelNode, LabelNodes
+from kschedx.advice.fix import Fix
 from kschedx.advice.harm import forbidden_reason
 from kschedx.advice.remedies.relax_node_rules import has_data_on_node
 from kschedx.advice.remedies.remedy import Remedy
@@ -115,15 +115,15 @@ def _label_for_all_waiting_pods(incident: Incident) -> Iterator[Proposal]:
         if not isinstance(edit, LabelNode) or len(fix.edits) != 1:
             continue
         # A fix with a `source_step` carries out a step of the diagnosis, and is left as it is.
-        if not fix.complete or fix.source_step or fix.harm:
+        if not fix.solves_problem or fix.source_step or fix.harm:
             continue
         edits = labels_for_all_waiting_pods(
             edit, evidence.pod, evidence.cluster, incident.scheduler
         )
         if not edits or not all(map(incident.can_make, edits)):
             continue
-        fix_for_all = incident.tested(Candidate(edits))
-        if fix_for_all.complete and fix_for_all.losses() <= fix.losses():
+        fix_for_all = incident.tested(Fix(edits))
+        if fix_for_all.solves_problem and fix_for_all.losses() <= fix.losses():
             incident.withdraw(fix)
             yield fix_for_all
 
@@ -170,7 +170,7 @@ def _lets_pod_onto_node(
     return fits and not forbidden_reason((edit,), pod, cluster)
 
 
-def copies_label_for_new_selector(candidate: Candidate, problem: ProblemFacts) -> bool:
+def copies_label_for_new_selector(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether a fix copies a label of other nodes, only to satisfy a new selector.
 
     Such a label sets those nodes apart. If a recent change has added the selector, the selector is

@@ -16,7 +16,6 @@ the pod lacks a required field. `ProblemFacts.others` are the competing fixes fo
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import Edit, Edits
 from kschedx.advice.edits.other_request import LowerOtherRequest
 from kschedx.advice.edits.resources import (
@@ -33,6 +32,7 @@ from kschedx.advice.edits.resources import (
     without_pod_request,
 )
 from kschedx.advice.edits.workloads import SetStrategy
+from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedies.set_resources import refused_container
 from kschedx.advice.remedy_kinds import RemedyKind
@@ -290,7 +290,7 @@ def lower_request_without_surge(
     return cut, SetStrategy(key_of(workload), max_surge=0, max_unavailable=max_unavailable)
 
 
-def _facts_for_edited_workload(candidate: Candidate, problem: ProblemFacts) -> ProblemFacts | None:
+def _facts_for_edited_workload(candidate: Fix, problem: ProblemFacts) -> ProblemFacts | None:
     """Return the problem's facts, with the history of the workload that the fix edits.
 
     A fix may edit another workload of the user's change than the one at risk. Return None if the
@@ -304,7 +304,7 @@ def _facts_for_edited_workload(candidate: Candidate, problem: ProblemFacts) -> P
     return replace(problem, culprit=None, template_before_change=stored.template)
 
 
-def cuts_request_that_can_be_met(candidate: Candidate, problem: ProblemFacts) -> bool:
+def cuts_request_that_can_be_met(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether a fix takes over a quarter from a request that a node could meet.
 
     A cut does not count if the workload is new, if the fix repairs the proved cause, if the metrics
@@ -331,7 +331,7 @@ def cuts_request_that_can_be_met(candidate: Candidate, problem: ProblemFacts) ->
     return False
 
 
-def cuts_request_in_use(candidate: Candidate, problem: ProblemFacts) -> bool:
+def cuts_request_in_use(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether a fix lowers a request that, by the metrics, the container cannot spare.
 
     That also holds if an autoscaler acts on the request. Without metrics, the result is False.
@@ -366,7 +366,7 @@ def cuts_request_in_use(candidate: Candidate, problem: ProblemFacts) -> bool:
     return False
 
 
-def cuts_request_without_metrics(candidate: Candidate, problem: ProblemFacts) -> bool:
+def cuts_request_without_metrics(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether a fix guesses a lower request for running pods, as the metrics API failed."""
     pod = problem.pod
     cluster = problem.cluster

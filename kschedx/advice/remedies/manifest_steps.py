@@ -9,9 +9,9 @@ which returns the instructions for the user.
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.drains import AllowOneEviction, BudgetEdit, NarrowBudget
 from kschedx.advice.edits.manual import ManualStep, reading_step
+from kschedx.advice.fix import Fix
 from kschedx.advice.kubectl.diffs import Diff, diff_of, field_diff
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.words import join_names, noun_and_names
@@ -68,32 +68,30 @@ _ACTIONS_THAT_KEEP_NAMESPACES: Final = {
 _AUTOSCALER_KEEPS_REPLICAS: Final = "an apply leaves the number to the autoscaler"
 
 
-def manual_fixes(
-    action: str, result: str, *notes: Row, diff: Diff | None = None
-) -> tuple[Candidate]:
+def manual_fixes(action: str, result: str, *notes: Row, diff: Diff | None = None) -> tuple[Fix]:
     """Return a single fix that is not simulated, as a tuple.
 
     `action` tells the user what to do, and `result` says what that achieves.
     """
     step = ManualStep(action, notes, result=result, diff=diff, remedy=RemedyKind.CORRECT_VALUE)
-    return (Candidate.of_manual_step(step),)
+    return (Fix.of_manual_step(step),)
 
 
-def _run_hook_later(facts: HookBeforeClaim, _: ObjectName) -> tuple[Candidate, ...]:
+def _run_hook_later(facts: HookBeforeClaim, _: ObjectName) -> tuple[Fix, ...]:
     action = "Run the hook at post-install and pre-upgrade"
     if facts.event == "PreSync":
         action = "Make it a Sync hook, in the claim's sync wave"
     return manual_fixes(action, "the claim exists when the hook starts")
 
 
-def _move_claim_to_later_wave(facts: ClaimBeforePods, _: ObjectName) -> tuple[Candidate, ...]:
+def _move_claim_to_later_wave(facts: ClaimBeforePods, _: ObjectName) -> tuple[Fix, ...]:
     return manual_fixes(
         f"Move it to wave {facts.wave_of_pods}, with the annotation {SYNC_WAVE}",
         "the claim is bound",
     )
 
 
-def _move_object_to_earlier_wave(facts: NeedsLaterWave, _: ObjectName) -> tuple[Candidate, ...]:
+def _move_object_to_earlier_wave(facts: NeedsLaterWave, _: ObjectName) -> tuple[Fix, ...]:
     needed = f"{facts.needed.kind} {facts.needed.name}"
     return manual_fixes(
         f"Move {needed} to wave {facts.wave_of_pods}, with the annotation {SYNC_WAVE}",
@@ -101,7 +99,7 @@ def _move_object_to_earlier_wave(facts: NeedsLaterWave, _: ObjectName) -> tuple[
     )
 
 
-def _share_claim(facts: ClaimUsedTwice, _: ObjectName) -> tuple[Candidate, ...]:
+def _share_claim(facts: ClaimUsedTwice, _: ObjectName) -> tuple[Fix, ...]:
     """Return the fix for a ReadWriteOnce claim that two pods would use at the same time."""
     # `by` says where the second pod comes from: a rollout, more replicas, or another workload.
     if facts.by == "surge":
@@ -128,7 +126,7 @@ def _share_claim(facts: ClaimUsedTwice, _: ObjectName) -> tuple[Candidate, ...]:
     )
 
 
-def _allow_one_eviction(facts: BudgetNeverAllows, _: ObjectName) -> tuple[Candidate, ...]:
+def _allow_one_eviction(facts: BudgetNeverAllows, _: ObjectName) -> tuple[Fix, ...]:
     instead = " instead of minAvailable" if facts.budget.spec.max_unavailable is None else ""
     notes = []
     if facts.pods == 1:
@@ -143,7 +141,7 @@ def _allow_one_eviction(facts: BudgetNeverAllows, _: ObjectName) -> tuple[Candid
     )
 
 
-def _exclude_jobs_from_budget(facts: BudgetOverJobs, _: ObjectName) -> tuple[Candidate, ...]:
+def _exclude_jobs_from_budget(facts: BudgetOverJobs, _: ObjectName) -> tuple[Fix, ...]:
     """Return the fix for a PodDisruptionBudget whose selector also matches the pods of Jobs."""
     return manual_fixes(
         "Leave the pods of Jobs out of the selector",
@@ -162,17 +160,17 @@ def _budget_diff(budget: PodDisruptionBudget, edit: BudgetEdit) -> Diff:
     return diff_of(f"{budget.kind_name} {budget.name}", as_document(budget), as_document(after))
 
 
-def _refer_to_drain_simulation(facts: UndrainableNode, _: ObjectName) -> tuple[Candidate, ...]:
+def _refer_to_drain_simulation(facts: UndrainableNode, _: ObjectName) -> tuple[Fix, ...]:
     """Return a step that sends the user to simulate-drain, whose search is too slow here."""
     step = reading_step(
         "Before the next drain, make room for the evicted pods or allow more evictions",
         kschedx("simulate-drain", facts.node, options=facts.flags),
         look_for="the fixes that it has tested, once the change is applied",
     )
-    return (Candidate.of_manual_step(step),)
+    return (Fix.of_manual_step(step),)
 
 
-def _keep_forced_claim(facts: ForcedClaim, _: ObjectName) -> tuple[Candidate, ...]:
+def _keep_forced_claim(facts: ForcedClaim, _: ObjectName) -> tuple[Fix, ...]:
     """Return the fix for a claim that a deploy tool's force option would delete and recreate."""
     action = "Keep this claim as it is, without that option, and copy its data to a new claim"
     # The tool also reads the option from the claim in the cluster. So it would even force the
@@ -186,7 +184,7 @@ def _keep_forced_claim(facts: ForcedClaim, _: ObjectName) -> tuple[Candidate, ..
     return manual_fixes(action, "the claim and its data stay")
 
 
-def _keep_pruned_claim(facts: PrunedClaim, name: ObjectName) -> tuple[Candidate, ...]:
+def _keep_pruned_claim(facts: PrunedClaim, name: ObjectName) -> tuple[Fix, ...]:
     """Return the fix that stops a deploy tool from pruning a claim."""
     action = "Keep it in the manifests, or first annotate it"
     result = "the claim and its data stay"
@@ -203,7 +201,7 @@ def _keep_pruned_claim(facts: PrunedClaim, name: ObjectName) -> tuple[Candidate,
     return manual_fixes(f"{action} with {key}={value}", result, diff=diff)
 
 
-def _retain_claims(facts: ClaimsNotRetained, name: ObjectName) -> tuple[Candidate, ...]:
+def _retain_claims(facts: ClaimsNotRetained, name: ObjectName) -> tuple[Fix, ...]:
     """Return the fix for the claims that the retention policy of StatefulSet `name` deletes."""
     field = f"persistentVolumeClaimRetentionPolicy.{facts.policy}"
     diff = field_diff(f"{name.kind} {name.name}", f"spec.{field}", "Delete", "Retain")
@@ -230,15 +228,15 @@ def _retain_claims(facts: ClaimsNotRetained, name: ObjectName) -> tuple[Candidat
         diff=diff if facts.policy else None,
         remedy=RemedyKind.CORRECT_VALUE,
     )
-    return (Candidate.of_manual_step(step),)
+    return (Fix.of_manual_step(step),)
 
 
-def _keep_namespaces(facts: LostNamespaces, _: ObjectName) -> tuple[Candidate, ...]:
+def _keep_namespaces(facts: LostNamespaces, _: ObjectName) -> tuple[Fix, ...]:
     action = _ACTIONS_THAT_KEEP_NAMESPACES[facts.how].format(describe_namespaces(facts.names))
     return manual_fixes(action, "no namespace is deleted")
 
 
-def _select_all_revisions(facts: SelectsOldRevision, name: ObjectName) -> tuple[Candidate, ...]:
+def _select_all_revisions(facts: SelectsOldRevision, name: ObjectName) -> tuple[Fix, ...]:
     """Return the fix for a Service whose selector names a revision, and so misses the new pods."""
     if name == facts.service:  # the change writes the Service itself, which would undo a patch
         return ()
@@ -249,10 +247,10 @@ def _select_all_revisions(facts: SelectsOldRevision, name: ObjectName) -> tuple[
         result="it leads to the old and the new pods",
         remedy=RemedyKind.CREATE_MISSING,
     )
-    return (Candidate.of_manual_step(step),)
+    return (Fix.of_manual_step(step),)
 
 
-def _point_service_at_new_pods(facts: ServiceLeftBehind, name: ObjectName) -> tuple[Candidate, ...]:
+def _point_service_at_new_pods(facts: ServiceLeftBehind, name: ObjectName) -> tuple[Fix, ...]:
     """Return the fix for a Service whose selector or targetPort does not match the new pods."""
     if name == facts.object:  # the change writes the Service itself, which would undo a patch
         return ()
@@ -266,7 +264,7 @@ def _point_service_at_new_pods(facts: ServiceLeftBehind, name: ObjectName) -> tu
         result="it leads to the new pods",
         remedy=RemedyKind.CREATE_MISSING,
     )
-    return (Candidate.of_manual_step(step),)
+    return (Fix.of_manual_step(step),)
 
 
 def step_against_replicas_reset(reset: ReplicasReset) -> ManualStep:
@@ -303,7 +301,7 @@ def step_against_replicas_reset(reset: ReplicasReset) -> ManualStep:
     )
 
 
-def _avoid_conflict(facts: ApplyConflict, name: ObjectName) -> tuple[Candidate, ...]:
+def _avoid_conflict(facts: ApplyConflict, name: ObjectName) -> tuple[Fix, ...]:
     """Return the fix for a server-side apply that conflicts with another field manager."""
     names = join_names([f"spec.{field}" for field in facts.target.overwrites])
     notes = []
@@ -314,7 +312,7 @@ def _avoid_conflict(facts: ApplyConflict, name: ObjectName) -> tuple[Candidate, 
     return manual_fixes(action, "the apply has no conflict", *notes)
 
 
-def _use_served_version(facts: UnservedKind, name: ObjectName) -> tuple[Candidate, ...]:
+def _use_served_version(facts: UnservedKind, name: ObjectName) -> tuple[Fix, ...]:
     """Return the fix for a manifest whose kind or apiVersion the API server does not serve."""
     assert facts.refused.remedy is not None
     manifest = facts.manifest
@@ -335,7 +333,7 @@ def _use_served_version(facts: UnservedKind, name: ObjectName) -> tuple[Candidat
 
 
 MANUAL_FIXES_BY_FACTS: Final[
-    Mapping[type[RiskFacts], Callable[[Any, ObjectName], tuple[Candidate, ...]]]
+    Mapping[type[RiskFacts], Callable[[Any, ObjectName], tuple[Fix, ...]]]
 ] = {
     HookBeforeClaim: _run_hook_later,
     ClaimBeforePods: _move_claim_to_later_wave,
@@ -350,7 +348,7 @@ MANUAL_FIXES_BY_FACTS: Final[
     LostNamespaces: _keep_namespaces,
     SelectsOldRevision: _select_all_revisions,
     ServiceLeftBehind: _point_service_at_new_pods,
-    ReplicasReset: lambda facts, _: (Candidate.of_manual_step(step_against_replicas_reset(facts)),),
+    ReplicasReset: lambda facts, _: (Fix.of_manual_step(step_against_replicas_reset(facts)),),
     ApplyConflict: _avoid_conflict,
     # These two get no manual step, because `corrections/search.py` tests their corrected values.
     MistypedValue: lambda *_: (),
@@ -366,7 +364,7 @@ The function takes the facts, and the name of the object for which the risk is r
 """
 
 
-def manual_fixes_for_origin(origin: RiskOrigin) -> tuple[Candidate, ...]:
+def manual_fixes_for_origin(origin: RiskOrigin) -> tuple[Fix, ...]:
     """Return the fixes that `MANUAL_FIXES_BY_FACTS` has for the origin's facts, if any."""
     if not origin.facts:
         return ()

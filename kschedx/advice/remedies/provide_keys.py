@@ -13,7 +13,7 @@ from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.goal import Goal, SimulatedTrial
-from kschedx.advice.trials.search import Trial
+from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import replace
 from kschedx.base.words import capitalized, inflect, join_all, join_few_names, noun_and_names
 from kschedx.changes.verdicts.risk import RiskCode
@@ -27,7 +27,7 @@ _MAX_ROUNDS: Final = 8
 """The limit on simulations. A pod reports only the first thing that it lacks in each one."""
 
 
-def provide_missing_keys(goal: Goal) -> Iterator[Trial]:
+def provide_missing_keys(goal: Goal) -> Iterator[ProposedEdits]:
     """Yield one set of edits that provides all the objects and keys that the new pods lack.
 
     The change is simulated with the edits found so far, until no pod lacks anything new.
@@ -35,7 +35,7 @@ def provide_missing_keys(goal: Goal) -> Iterator[Trial]:
     edit_by_object: dict[tuple[str, str, str], ProvideKeys] = {}
     for _ in range(_MAX_ROUNDS):
         before = dict(edit_by_object)
-        tried = goal.simulate(Trial(tuple(edit_by_object.values())))
+        tried = goal.simulate(ProposedEdits(tuple(edit_by_object.values())))
         for source, obstacle in _start_obstacles(tried):
             if not (obstacle.is_certain and obstacle.requirement):
                 continue
@@ -51,7 +51,7 @@ def provide_missing_keys(goal: Goal) -> Iterator[Trial]:
             edit_by_object[address] = replace(edit, keys=tuple(sorted(keys)))
         if edit_by_object == before:
             break
-    yield Trial(tuple(edit_by_object.values()), is_exact=True)
+    yield ProposedEdits(tuple(edit_by_object.values()), is_exact=True)
 
 
 def _start_obstacles(tried: SimulatedTrial) -> Iterator[tuple[Object, StartObstacle]]:

@@ -11,16 +11,16 @@ Changes of other objects are put back by `take_back_culprit.py` after they were 
 from collections.abc import Iterator
 from typing import Any, ClassVar, Final, cast
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import Edit, Edits, PodEdit, Wording, apply_to_workload
 from kschedx.advice.edits.resources import LowerRequest, request_of
+from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.diagnosis_steps.proposals import proposals_for
 from kschedx.advice.remedies.lower_request import is_earlier_request_too_low
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.incident import Incident, Proposal
-from kschedx.advice.trials.search import Trial
+from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import replace
 from kschedx.base.words import join_all
 from kschedx.model.api.pod import Pod, PodSpec, PodTemplate
@@ -115,9 +115,9 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
         # `is_foreseen` means that the change is only planned.
         can_drop_change = incident.is_foreseen or isinstance(workload, Rollable)
         if not (can_drop_change and template == _normalize(earlier)):
-            yield Trial(edits, is_exact=True)
+            yield ProposedEdits(edits, is_exact=True)
         # By now the caller has simulated the trial. If it worked, it is among the fixes.
-        if any(fix.complete and fix.edits == edits for fix in incident.fixes):
+        if any(fix.solves_problem and fix.edits == edits for fix in incident.fixes):
             return
 
 
@@ -172,7 +172,7 @@ def _normalize(template: PodTemplate) -> PodTemplate:
     return replace(template, spec=replace(spec, tolerations=tuple(sorted(tolerations, key=repr))))
 
 
-def repeats_other_fix(candidate: Candidate, problem: ProblemFacts) -> bool:
+def repeats_other_fix(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether another working fix yields the same template, and is better described.
 
     That can be so for a fix that puts fields back, or that guesses a request which is in fact the
@@ -189,12 +189,16 @@ def repeats_other_fix(candidate: Candidate, problem: ProblemFacts) -> bool:
         if is_guess and (_guesses_request(other) or PutFieldsBack.code in other.codes):
             continue
         # A fix with a `rule` is shown only by --details, and so cannot stand in for this one.
-        if other.complete and not other.rule and _template_after(other.edits, workload) == template:
+        if (
+            other.solves_problem
+            and not other.rule
+            and _template_after(other.edits, workload) == template
+        ):
             return True
     return False
 
 
-def _guesses_request(fix: Candidate) -> bool:
+def _guesses_request(fix: Fix) -> bool:
     """Return whether the fix only lowers requests, without evidence that the rest is enough."""
     return all(isinstance(edit, LowerRequest) and edit.proviso for edit in fix.edits)
 

@@ -12,11 +12,12 @@ An incident `is_foreseen` if a planned change would cause it. `asked_priority` i
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.edits.priority import RaisePriority, priority_edit
 from kschedx.advice.edits.resources import request_of
+from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.remedy import Remedy
+from kschedx.advice.trial import Price, Proof, Trial
 from kschedx.advice.trials.culprit import outbids, passes_shortage_on, pods_in_its_place
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.fix_rule import DOES_NOT_HELP
@@ -107,7 +108,7 @@ def _use_diagnosed_priority(incident: Incident) -> Iterator[Proposal]:
     priority, preemption = investigation.helpful_priority
     edit = priority_edit(priority, incident.pod)
     victims = tuple(victim.key for victim in preemption.victims if not victim.terminating)
-    fix = Candidate((edit,), (preemption.node,), dry_run_victims=victims, may_fall_short=True)
+    fix = Fix((edit,), trial=Trial(Proof.UNCERTAIN, nodes=(preemption.node,), price=Price(victims)))
     if not victims or any(known.edits == fix.edits for known in incident.fixes):
         return
     if not incident.review.is_worth_simulating(fix, with_details=False):
@@ -121,7 +122,7 @@ def _use_diagnosed_priority(incident: Incident) -> Iterator[Proposal]:
     ):
         with less_extra_work():
             fix = incident.tested(fix)
-    failed_outcome = None if fix.complete else fix.outcome
+    failed_outcome = None if fix.solves_problem else fix.outcome
     if failed_outcome is not None and (
         failed_outcome.replaces_pods or not failed_outcome.best.placed
     ):
@@ -134,14 +135,14 @@ def _use_diagnosed_priority(incident: Incident) -> Iterator[Proposal]:
     yield fix
 
 
-def _is_unasked_priority(candidate: Candidate, problem: ProblemFacts) -> bool:
+def _is_unasked_priority(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether a fix raises a priority, but not for `preempt` or a DaemonSet without room."""
     if problem.pod is None or problem.asked_priority or problem.is_daemon_without_room:
         return False
     return any(isinstance(edit, RaisePriority) for edit in candidate.edits)
 
 
-def raises_priority_without_reason(candidate: Candidate, problem: ProblemFacts) -> bool:
+def raises_priority_without_reason(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether a fix raises the priority of a pod that has no reason to outrank others.
 
     It is a reason that another pod took this pod's place, or that a volume ties it to its nodes.
@@ -159,14 +160,14 @@ def raises_priority_without_reason(candidate: Candidate, problem: ProblemFacts) 
     )
 
 
-def outbids_class_of_victims(candidate: Candidate, problem: ProblemFacts) -> bool:
+def outbids_class_of_victims(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether a fix creates a PriorityClass only to outrank the class of its victims.
 
     Only the victims whose priority is at least that of the pod count.
     """
     if not (problem.pod and problem.cluster and _is_unasked_priority(candidate, problem)):
         return False
-    victims = (view.pod for view in map(problem.cluster.find, candidate.evicts) if view)
+    victims = (view.pod for view in map(problem.cluster.find, candidate.trial.evicts) if view)
     equal_or_higher = [pod for pod in victims if pod.priority >= problem.pod.priority]
     return any(
         isinstance(edit, RaisePriority) and outbids(edit, equal_or_higher)
@@ -191,7 +192,7 @@ def _will_raise_request(problem: ProblemFacts) -> bool:
     )
 
 
-def priority_moves_outage(candidate: Candidate, problem: ProblemFacts) -> bool:
+def priority_moves_outage(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether a fix with a higher priority only moves the shortage to another workload.
 
     It does if a workload that is not to blame ends with too few pods, or if the workload that is to

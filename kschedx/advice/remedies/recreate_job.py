@@ -9,9 +9,10 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.commands.operator_jobs import RecreateJob
+from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.remedy import Remedy
+from kschedx.advice.trial import Trial
 from kschedx.advice.trials.incident import Incident, Proposal
 from kschedx.base.record import replace
 from kschedx.diagnosis.explain.evidence import Evidence
@@ -20,7 +21,7 @@ from kschedx.model.api.workloads.named_pod import with_copied_resources
 from kschedx.replay.engine.scheduler import Scheduler
 
 
-def propose_recreating_job(evidence: Evidence, scheduler: Scheduler) -> Candidate | None:
+def propose_recreating_job(evidence: Evidence, scheduler: Scheduler) -> Fix | None:
     """Return a fix that deletes the pod's Job, if a pod with the current settings would get a node.
 
     Return None if it would not, or if the pod does not belong to a known Job of an operator.
@@ -46,7 +47,7 @@ def propose_recreating_job(evidence: Evidence, scheduler: Scheduler) -> Candidat
     if not nodes:
         return None
     edit_with_new_spec = replace(edit, renew=partial(replace, spec=new_pod.spec))
-    return Candidate((edit_with_new_spec,), nodes=nodes, repairs_cause=True)
+    return Fix((edit_with_new_spec,), trial=Trial(nodes=nodes), repairs_cause=True)
 
 
 def _propose(incident: Incident) -> Iterator[Proposal]:

@@ -13,15 +13,16 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, ClassVar, Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.deletions import DeletePods, EndDeletion, RecreatePods
 from kschedx.advice.edits.edit import Edits, Step, Wording
 from kschedx.advice.edits.workloads import SetPartition
+from kschedx.advice.fix import Fix
 from kschedx.advice.harm import forbidden_reason
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.advice.trial import Trial
 from kschedx.advice.trials.incident import Incident, Proposal
-from kschedx.advice.trials.search import Trial
+from kschedx.advice.trials.search import ProposedEdits
 from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.model.api.pod import Pod
@@ -76,7 +77,7 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
             # A pod whose ordinal is below the partition would come back with the old template.
             key = f"{evidence.pod.namespace}/{outdated.workload.name}"
             edits = (LowerPartition(key, outdated.index), *edits)
-        yield incident.tested(Candidate(edits, nodes=outdated.nodes, repairs_cause=True))
+        yield incident.tested(Fix(edits, trial=Trial(nodes=outdated.nodes), repairs_cause=True))
     yield from _delete_later_replica(incident, evidence)
 
 
@@ -98,7 +99,7 @@ def _delete_later_replica(incident: Incident, evidence: Evidence) -> Iterator[Pr
         return
 
     edits = (DeleteReplica(other.spec.node_name, (other.key,)),)
-    fix = incident.tested(Candidate(edits, repairs_cause=True))
+    fix = incident.tested(Fix(edits, repairs_cause=True))
     if fix.outcome and fix.outcome.placed and not forbidden_reason(edits, pod, incident.cluster):
         yield fix
 
@@ -158,7 +159,7 @@ def _delete_outdated_pod_after_script(goal: Goal, stuck: StuckRollout) -> Iterat
     is_created_by_script = live.created > 0
     if is_created_by_script and live in stuck.worst.old_pods:
         edit = RecreatePods((live.key,))
-        yield Trial((edit,), scenario=script.scenario.followed_by_deletion(live.pod))
+        yield ProposedEdits((edit,), scenario=script.scenario.followed_by_deletion(live.pod))
 
 
 REMEDY: Final = Remedy(

@@ -13,7 +13,6 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain
 from typing import Any, Final, cast
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.corrections import CorrectValue
 from kschedx.advice.edits.creation import CorrectServiceAccount, Resume
@@ -29,8 +28,8 @@ from kschedx.advice.edits.edit import (
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.edits.workloads import RaiseQuota, ReduceReplicas, SetStrategy
+from kschedx.advice.fix import Fix
 from kschedx.advice.harm import forbidden_reason
-from kschedx.advice.prices import with_price_and_context
 from kschedx.advice.remedies.diagnosis_steps.proposals import Proposals
 from kschedx.advice.remedies.lower_request import lower_request_without_surge
 from kschedx.advice.remedies.node_search.edit_sets import is_fixable
@@ -46,9 +45,10 @@ from kschedx.advice.remedies.waiting_for_quota import (
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.amounts import fit_amounts, minimize_amounts
 from kschedx.advice.trials.goal import Goal, SimulatedTrial
+from kschedx.advice.trials.in_cluster import InCluster
 from kschedx.advice.trials.outcomes import with_node_join_times
 from kschedx.advice.trials.review import Review
-from kschedx.advice.trials.search import SearchLimits, Solver, Trial, search
+from kschedx.advice.trials.search import ProposedEdits, SearchLimits, Solver, search
 from kschedx.advice.wording.fixes import wording_for
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_few_names
@@ -103,7 +103,7 @@ _ACCEPTED_ROW: Final = result_row("the API server accepts its pods")
 _NOT_SIMULATED_ROW: Final = Row(Label.UNSURE, "whether its pods then get a node was not checked")
 
 
-class _Trial(Trial, kw_only=True):
+class _Trial(ProposedEdits, kw_only=True):
     """A set of edits to try, with what the search needs in order to extend it."""
 
     addressed: frozenset[tuple[str, str]] = frozenset()
@@ -196,7 +196,7 @@ class RefusalSolver(Solver[_Trial]):
 
     def _simulate(self, edits: Edits) -> SimulatedTrial:
         assert self._goal is not None
-        return self._goal.simulate(Trial(edits, owner=Owner.of(self._workload)))
+        return self._goal.simulate(ProposedEdits(edits, owner=Owner.of(self._workload)))
 
     def wording(self, *, new: bool) -> Wording:
         """Return the context for describing the fixes. `new` means that no pod needs a restart."""
@@ -206,7 +206,7 @@ class RefusalSolver(Solver[_Trial]):
     def _is_admitted(self, edits: Edits) -> bool:
         return not self._refusals(edits)
 
-    def solve(self, review: Review, investigation: Investigation | None = None) -> list[Candidate]:
+    def solve(self, review: Review, investigation: Investigation | None = None) -> list[Fix]:
         """Return the tested fixes, then the diagnosis's manual steps, and the harmful fixes last.
 
         The manual steps are left out if a tested fix repairs the cause.
@@ -228,9 +228,11 @@ class RefusalSolver(Solver[_Trial]):
         if not any(fix.repairs_cause for fix in shown):
             steps = [step for step in self._diagnosis_steps if step.removes_cause or not shown]
             # A rule that holds a tested fix back also speaks against the same advice untested.
-            tested_kinds = {fix.remedy_kind for fix in fixes if fix.repairs_cause or fix.complete}
+            tested_kinds = {
+                fix.remedy_kind for fix in fixes if fix.repairs_cause or fix.solves_problem
+            }
             steps = [step for step in steps if step.remedy not in tested_kinds]
-            fixes += map(Candidate.of_manual_step, steps)
+            fixes += map(Fix.of_manual_step, steps)
         harmful = [fix for fix in results if fix.harm]
         return [*fixes, *harmful]
 
@@ -255,7 +257,7 @@ class RefusalSolver(Solver[_Trial]):
                 yield _Trial(working)
         yield from self._other_second_steps
 
-    def replay(self, trial: _Trial) -> Candidate | _Trial | None:
+    def replay(self, trial: _Trial) -> Fix | _Trial | None:
         """Return a fix if the pods are accepted, else a trial with one more edit, or None."""
         if refusals := self._refusals(trial.edits):
             return self._next_trial(trial, refusals[0])
@@ -327,11 +329,11 @@ class RefusalSolver(Solver[_Trial]):
             return edit
         return replace(edit, after=round_up(counted_resource(edit.resource), edit.after + needed))
 
-    def _with_later_effects(self, fix: Candidate) -> Candidate:
+    def _with_later_effects(self, fix: Fix) -> Fix:
         """Add what follows the fix: the next rollout, room for others, and the retry delay."""
         if self._goal is not None and self._is_standalone:
             fix = self._simulate(fix.edits).with_next_rollout(fix)
-        if self._competitors and RaiseQuota.code in fix.codes and fix.complete:
+        if self._competitors and RaiseQuota.code in fix.codes and fix.solves_problem:
             names = join_few_names([competitor.name for competitor in self._competitors])
             wait = inflect(len(self._competitors), "waits", "wait")
             fix = fix.with_rows(
@@ -450,14 +452,14 @@ class RefusalSolver(Solver[_Trial]):
             return outcome.reaches_goal and not self._simulate(edits).still_failing
         return self._simulate(edits).reaches_goal
 
-    def _tested(self, edits: Edits) -> Candidate:
+    def _tested(self, edits: Edits) -> Fix:
         """Return the edits as a fix, with their simulated outcome if a simulation is possible."""
         if self._goal is not None:
             return self._goal.tested(self._simulate(edits).trial)
-        fix = Candidate(edits, may_fall_short=True).with_rows(_ACCEPTED_ROW, _NOT_SIMULATED_ROW)
+        fix = Fix(edits).in_doubt().with_rows(_ACCEPTED_ROW, _NOT_SIMULATED_ROW)
         return replace(fix, harm=forbidden_reason(edits, self._pod, self._cluster))
 
-    def _with_all_victims(self, fix: Candidate) -> Candidate:
+    def _with_all_victims(self, fix: Fix) -> Fix:
         """Return the fix with an outcome over several orders of events, if its pods may preempt.
 
         They may if they evicted pods in the first simulation, or while a new node has not joined.
@@ -470,8 +472,8 @@ class RefusalSolver(Solver[_Trial]):
         before = self._plane.initial_state(self._cluster.snapshot)
         experiment = Experiment(self._plane, before, snapshot, Owner.of(workload), workload)
         experiment = with_node_join_times(experiment, fix.edits)
-        outcome = experiment.outcome() if fix.evicts or experiment.late_nodes else None
-        is_same_end = outcome is not None and outcome.reaches_goal == fix.complete
+        outcome = experiment.outcome() if fix.trial.evicts or experiment.late_nodes else None
+        is_same_end = outcome is not None and outcome.reaches_goal == fix.solves_problem
         return fix.with_outcome(outcome) if is_same_end else fix
 
     def _with_second_step(self, edits: Edits) -> Edits:
@@ -522,7 +524,7 @@ def _quota_resource(refusal: CreationRefusal) -> str:
     return refusal.resource.removeprefix("requests.") if isinstance(refusal, QuotaRefusal) else ""
 
 
-def fixes_for_refused_pods(goal: Goal, owner: Owner, review: Review) -> Iterator[Candidate]:
+def fixes_for_refused_pods(goal: Goal, owner: Owner, review: Review) -> Iterator[Fix]:
     """Yield the fixes for the workload `owner`, whose pods are refused after the user's change."""
     workload = goal.rollout.worst.item if goal.rollout else goal.workload_after(owner)
     if workload is None:
@@ -542,7 +544,9 @@ def fixes_for_refused_pods(goal: Goal, owner: Owner, review: Review) -> Iterator
     for fix in solver.solve(review):
         if fix.harm or (deletes_named_object and fix.remedy_kind is RemedyKind.CREATE_MISSING):
             continue
-        if not fix.replayed:
-            yield with_price_and_context(fix, wording_for(goal.pod(owner), goal.cluster, new=True))
-        elif fix.complete or not goal.simulate(Trial(fix.edits, owner=owner)).refusals:
+        if not fix.is_simulated:
+            yield InCluster(wording_for(goal.pod(owner), goal.cluster, new=True)).priced(fix)
+        elif (
+            fix.solves_problem or not goal.simulate(ProposedEdits(fix.edits, owner=owner)).refusals
+        ):
             yield fix

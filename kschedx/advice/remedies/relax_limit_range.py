@@ -8,8 +8,8 @@ it refuses, and otherwise only with --details.
 from collections.abc import Iterator
 from typing import ClassVar, Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import Cost, Edit, Step
+from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.facts import ProblemFacts
@@ -137,7 +137,7 @@ def _higher_maxima(stored: LimitRange, resource: str, pod: Pod) -> Iterator[Edit
             yield RaiseMaximum(stored.namespace, stored.name, place, resource, before, after)
 
 
-def raises_older_maximum(candidate: Candidate, problem: ProblemFacts) -> bool:
+def raises_older_maximum(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether a fix raises a maximum that is older than the amounts which exceed it."""
     if not any(isinstance(edit, RaiseMaximum) for edit in candidate.edits):
         return False

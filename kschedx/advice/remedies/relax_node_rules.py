@@ -12,12 +12,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.accept_new_pool import AcceptNewPool
 from kschedx.advice.edits.corrections import SelectOtherValue
 from kschedx.advice.edits.edit import Edit, Edits
 from kschedx.advice.edits.nodes import LabelNode
 from kschedx.advice.edits.placement import DropNodeAffinity, DropNodeSelector, WidenNodeAffinity
+from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.culprit import DROPS_NODE_RULE, drops_new_rule, takes_back_culprit
@@ -116,7 +116,7 @@ def _drop_node_affinity(pod: Pod) -> Iterator[Edit]:
     yield DropNodeAffinity(" or ".join(map(show_node_term, terms)), keys)
 
 
-def drops_rule_that_a_node_meets(candidate: Candidate, problem: ProblemFacts) -> bool:
+def drops_rule_that_a_node_meets(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether a fix drops a selector or affinity that is not new, and matches a node."""
     evidence = problem.evidence
     if evidence is None or candidate.repairs_cause:
@@ -130,7 +130,7 @@ def drops_rule_that_a_node_meets(candidate: Candidate, problem: ProblemFacts) ->
     return any(affinity.matches(node) for node in evidence.cluster.nodes.values())
 
 
-def bypasses_pool_that_can_grow(candidate: Candidate, problem: ProblemFacts) -> bool:
+def bypasses_pool_that_can_grow(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether a fix sends the pod to other nodes, although its own node pool can grow.
 
     The pool can grow if another fix, which raises a limit, solves the problem.
@@ -140,7 +140,7 @@ def bypasses_pool_that_can_grow(candidate: Candidate, problem: ProblemFacts) -> 
     )
     if not opens_other_nodes or candidate.repairs_cause or takes_back_culprit(candidate, problem):
         return False
-    repairs = (other for other in problem.others if other.complete and other.repairs_cause)
+    repairs = (other for other in problem.others if other.solves_problem and other.repairs_cause)
     return any(repair.remedy_kind is RemedyKind.RAISE_LIMIT for repair in repairs)
 
 

@@ -12,15 +12,16 @@ from collections.abc import Iterator, Sequence
 from itertools import chain
 from typing import ClassVar, Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import Cost, Edit, Wording
 from kschedx.advice.edits.manual import ManualStep, waiting_step
 from kschedx.advice.edits.nodes import Uncordon
+from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.advice.trial import Proof
 from kschedx.advice.trials.goal import Goal
 from kschedx.advice.trials.outcomes import OutcomeSimulator
-from kschedx.advice.trials.search import Trial
+from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
 from kschedx.changes.scenarios.failure import SimulatedFailure
@@ -42,7 +43,7 @@ from kschedx.replay.simulate.stopped_actors import runs_etcd
 from kschedx.replay.simulate.world import World
 
 
-def propose_out_of_service_taint(goal: Goal) -> Iterator[Trial]:
+def propose_out_of_service_taint(goal: Goal) -> Iterator[ProposedEdits]:
     """Yield a trial of the same failure, in which the failed nodes get the out-of-service taint.
 
     That helps if their pods are never evicted, or stay Terminating and block their replacements.
@@ -57,7 +58,7 @@ def propose_out_of_service_taint(goal: Goal) -> Iterator[Trial]:
         world.store.workload_of, run.pods_blocking_replacements
     ):
         repaired = replace(failure, step=replace(failure.step, out_of_service=True))
-        yield Trial((RepairFailedNodes(),), scenario=repaired)
+        yield ProposedEdits((RepairFailedNodes(),), scenario=repaired)
 
 
 def has_volume_in_lost_zone(goal: Goal) -> bool:
@@ -67,7 +68,7 @@ def has_volume_in_lost_zone(goal: Goal) -> bool:
     )
 
 
-def advice_for_failure(risk: Risk, run: Simulated) -> Iterator[Candidate]:
+def advice_for_failure(risk: Risk, run: Simulated) -> Iterator[Fix]:
     """Yield the advice for a volume that is out of reach, or a control plane that has stopped.
 
     `run` is the simulation of the change. Most of this advice cannot be simulated.
@@ -87,7 +88,7 @@ def advice_for_failure(risk: Risk, run: Simulated) -> Iterator[Candidate]:
     elif loss and world.failed_nodes and describe_unreachable_volume(world, loss.owner):
         action = _action_for_lost_volume(loss, world)
     if action:
-        yield Candidate.of_manual_step(ManualStep(action))
+        yield Fix.of_manual_step(ManualStep(action))
 
 
 def _action_for_lost_volume(loss: Effect, world: World) -> str:
@@ -103,7 +104,7 @@ def _action_for_lost_volume(loss: Effect, world: World) -> str:
     return ""
 
 
-def _advice_for_volume_on_cordoned_node(owner: Owner, run: Simulated) -> Iterator[Candidate]:
+def _advice_for_volume_on_cordoned_node(owner: Owner, run: Simulated) -> Iterator[Fix]:
     """Yield the two ways out if only cordoned nodes reach a volume: wait for them, or copy it.
 
     Only the workload's first such volume is considered.
@@ -127,12 +128,12 @@ def _advice_for_volume_on_cordoned_node(owner: Owner, run: Simulated) -> Iterato
             result="its pod starts there again, with its data",
             remedy=RemedyKind.WAIT,
         )
-        fix = Candidate.of_manual_step(wait)
+        fix = Fix.of_manual_step(wait)
         until = waiting_step("make the change", "until the work on the node is done")
-        fix = replace(fix, steps=(until, *fix.steps))
+        fix = fix.with_steps((until, *fix.steps))
         if _recovers_after_uncordon(owner, names, run):
             # The risk itself stays, since the pod is missing until then.
-            fix = replace(fix, replayed=True, may_fall_short=True)
+            fix = fix.with_trial(proof=Proof.UNCERTAIN)
         yield fix
 
         copy = ManualStep(
@@ -141,7 +142,7 @@ def _advice_for_volume_on_cordoned_node(owner: Owner, run: Simulated) -> Iterato
             result="its pod can move",
             remedy=RemedyKind.MOVE_POD,
         )
-        yield Candidate.of_manual_step(copy)
+        yield Fix.of_manual_step(copy)
         return
 
 

@@ -8,12 +8,13 @@ are the tests by which `advice/rules.py` drops a rollback in those cases.
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.deletions import RecreatePods
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.edits.rollback import UndoRollout
+from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.diagnosis_steps.proposals import proposals_for
 from kschedx.advice.remedies.remedy import Remedy
+from kschedx.advice.trial import Proof
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.incident import Incident, Proposal
 from kschedx.advice.trials.outcomes import OutcomeSimulator
@@ -51,7 +52,7 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
 
 def rollback_fix(
     undo: UndoRollout, pod: Pod, workload: Rollable, outcomes: OutcomeSimulator
-) -> Candidate | None:
+) -> Fix | None:
     """Simulate the rollback, and return it as a fix; None if it leaves pods Pending.
 
     The fix also deletes `pod` if its controller would not replace it. A rollback whose pods get
@@ -62,23 +63,23 @@ def rollback_fix(
     edits: Edits = (undo,)
     if not workload.replaces_waiting_pods and pod.key in outcomes.cluster.snapshot.all(Pod):
         edits = (undo, RecreatePods((pod.key,)))
-    fix = outcomes.tested(Candidate(edits), pod)
-    if fix.fails_to_start:
+    fix = outcomes.tested(Fix(edits), pod)
+    if fix.trial.proof is Proof.FAILS:
         return fix  # a rollback is the first thing that people try, so tell them that it fails
-    return fix if fix.outcome and fix.complete and not fix.outcome.left_pending else None
+    return fix if fix.outcome and fix.solves_problem and not fix.outcome.left_pending else None
 
 
-def _rolls_back(candidate: Candidate) -> bool:
+def _rolls_back(candidate: Fix) -> bool:
     # The exact type leaves out UndoOtherRollout, which rolls back another workload.
     return any(type(edit) is UndoRollout for edit in candidate.all_edits)
 
 
-def rolls_back_blameless_revision(candidate: Candidate, problem: ProblemFacts) -> bool:
+def rolls_back_blameless_revision(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether a fix rolls the workload back, although another object is to blame."""
     return problem.culprit is not None and not problem.culprit.is_own and _rolls_back(candidate)
 
 
-def rolls_back_in_vain(candidate: Candidate, problem: ProblemFacts) -> bool:
+def rolls_back_in_vain(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether a fix rolls back, and the next rollout of that revision gets stuck too."""
     is_stuck_again = candidate.outcome is not None and candidate.outcome.next_rollout is not None
     return problem.waits_for_old_pods and is_stuck_again and _rolls_back(candidate)

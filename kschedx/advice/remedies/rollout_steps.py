@@ -8,14 +8,14 @@ of events.
 
 from collections.abc import Iterator, Sequence
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.manual import ManualStep, reading_step
 from kschedx.advice.edits.rollback import UndoRollout
+from kschedx.advice.fix import Fix
 from kschedx.advice.kubectl import checks
-from kschedx.advice.prices import with_price_and_context
 from kschedx.advice.remedies.provide_keys import suggest_existing_keys, suggest_new_object
 from kschedx.advice.remedies.roll_back import rollback_fix
 from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.advice.trials.in_cluster import InCluster
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.wording.fixes import wording_for
 from kschedx.base.words import inflect, join_few_names
@@ -28,18 +28,18 @@ from kschedx.replay.simulate.change import waits_for_deletion
 from kschedx.replay.simulate.live_pod import LivePod
 
 
-def advice_for_rollout(stuck: StuckRollout, fixes: Sequence[Candidate]) -> Iterator[Candidate]:
+def advice_for_rollout(stuck: StuckRollout, fixes: Sequence[Fix]) -> Iterator[Fix]:
     """Yield the manual steps for a stuck rollout. `fixes` are those that the search has found."""
     if not fixes:
-        yield from map(Candidate.of_manual_step, _steps_for_stuck_pod(stuck))
+        yield from map(Fix.of_manual_step, _steps_for_stuck_pod(stuck))
     stuck_pod = stuck.worst.stuck_pod
     obstacle = stuck.worst.world.cannot_start.get(stuck_pod.uid) if stuck_pod else None
     if obstacle:
-        yield from map(Candidate.of_manual_step, suggest_existing_keys(obstacle.keys))
-        yield from map(Candidate.of_manual_step, suggest_new_object(obstacle.keys))
+        yield from map(Fix.of_manual_step, suggest_existing_keys(obstacle.keys))
+        yield from map(Fix.of_manual_step, suggest_new_object(obstacle.keys))
 
 
-def rollback_for_stuck_rollout(stuck: StuckRollout) -> Iterator[Candidate]:
+def rollback_for_stuck_rollout(stuck: StuckRollout) -> Iterator[Fix]:
     """Yield the rollback of a rollout that is under way, as `kschedx why` would offer it."""
     rollout = stuck.worst.rollout
     live = stuck.worst.stuck_pod
@@ -50,23 +50,23 @@ def rollback_for_stuck_rollout(stuck: StuckRollout) -> Iterator[Candidate]:
         return
     outcomes = OutcomeSimulator(rollout.control_plane, stuck.cluster)
     if fix := rollback_fix(undo, pod, stuck.item, outcomes):
-        yield with_price_and_context(fix, wording_for(pod, stuck.cluster))
+        yield InCluster(wording_for(pod, stuck.cluster), outcomes).priced(fix)
 
 
-def steps_to_continue_rollout(rollout: StuckRollout) -> Iterator[Candidate]:
+def steps_to_continue_rollout(rollout: StuckRollout) -> Iterator[Fix]:
     """Yield what a person must do for a rollout that is not stuck, but does not go on by itself.
 
     Its controller either waits for something outside the simulation, or for the old pods to be
     deleted.
     """
     if (wait := rollout.worst.lasting_wait) is not None:
-        yield Candidate.of_manual_step(
+        yield Fix.of_manual_step(
             ManualStep(
                 wait.advice, changes=False, result="the rollout goes on", remedy=RemedyKind.WAIT
             )
         )
     elif rollout.run.outcome is RolloutOutcome.COMPLETES and rollout.worst.rollout.deletes_old_pods:
-        yield from map(Candidate.of_manual_step, _deletion_steps(rollout))
+        yield from map(Fix.of_manual_step, _deletion_steps(rollout))
 
 
 def _failing_pods(stuck: StuckRollout) -> list[LivePod]:

@@ -9,11 +9,11 @@ from collections.abc import Iterator, Sequence
 from itertools import combinations
 from typing import Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.deletions import DeleteBarePod
 from kschedx.advice.edits.moves import HoldPods
 from kschedx.advice.edits.other_request import LowerOtherRequest
 from kschedx.advice.edits.workloads import ScaleDown
+from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trials.culprit import changes_taken_back
 from kschedx.advice.trials.facts import ProblemFacts
@@ -51,7 +51,7 @@ def _is_worth_trying(incident: Incident) -> bool:
     ):
         return True
     harmless_fixes = (fix for fix in incident.fixes if not (fix.harm or any(fix.losses())))
-    return not any(fix.reaches_goal for fix in harmless_fixes)
+    return not any(fix.counts_as_solution for fix in harmless_fixes)
 
 
 def _propose(incident: Incident) -> Iterator[Proposal]:
@@ -141,7 +141,7 @@ def _possible_scale_downs(world: World, waiting: Workload | None) -> Iterator[Sc
             yield ScaleDown(target.kind, key, target.replicas - count, deleted)
 
 
-def stops_other_workload(candidate: Candidate, problem: ProblemFacts) -> bool:
+def stops_other_workload(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether a fix takes too much from another workload to be shown by default.
 
     It does if that workload has a system priority, is scaled to zero, or is scaled down although it

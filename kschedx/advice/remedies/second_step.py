@@ -6,13 +6,13 @@ For example, a higher quota lets a Deployment create its pods, but they also nee
 
 from collections.abc import Container
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.creation import SetResources
 from kschedx.advice.edits.edit import Edit, Edits, PodEdit
 from kschedx.advice.edits.nodes import NodeEdit
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.edits.workloads import RaiseQuota
+from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.autoscaler.pools import adds_autoscaled_node, karpenter_pool_fixes
 from kschedx.advice.remedies.diagnosis_steps.proposals import Proposals
 from kschedx.advice.remedies.node_search.search import Hints, solve_pod
@@ -29,7 +29,7 @@ from kschedx.replay.simulate.control_plane import ControlPlane
 
 def second_step_fixes(
     evidence: Evidence, first_step: Edits, plane: ControlPlane, before: ClusterView
-) -> list[Candidate]:
+) -> list[Fix]:
     """Return the harmless fixes for a pod that is Pending in the simulation of `first_step`.
 
     `evidence` is about that pod. `before` is the real cluster, which the fixes must be possible in.

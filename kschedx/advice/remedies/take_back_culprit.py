@@ -14,7 +14,6 @@ from collections.abc import Callable, Iterator, Sequence
 from itertools import islice
 from typing import Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.deletions import DeleteBarePod
 from kschedx.advice.edits.edit import Edits, apply_all, remedy_kind_of
 from kschedx.advice.edits.manual import ManualStep
@@ -22,6 +21,7 @@ from kschedx.advice.edits.moves import HoldPods, replicas
 from kschedx.advice.edits.nodes import LabelNode, Uncordon
 from kschedx.advice.edits.rollback import ScaleBack, UndoOtherRollout, UndoRollout
 from kschedx.advice.edits.workloads import ReduceReplicas
+from kschedx.advice.fix import Fix
 from kschedx.advice.kubectl import checks
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
@@ -272,8 +272,8 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
             continue  # another fix already uncordons the nodes that are needed
         fix = None
         for edits in edits_to_take_back(suspects, pod, cluster, outcomes.control_plane, fits):
-            fix = incident.tested(Candidate(edits, stated_kind=remedy_kind_of(edits)))
-            if fix.complete:
+            fix = incident.tested(Fix(edits, stated_kind=remedy_kind_of(edits)))
+            if fix.solves_problem:
                 yield fix
                 break
         if fix and fix.outcome and fix.outcome.may_fail and was_preempted:
@@ -286,7 +286,7 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
                 # The answer then says that undoing their change is no longer enough.
                 authors = [suspect.change.who for suspect in suspects]
                 incident.review.undone_in_vain.append(join_names(authors))
-    yield from map(Candidate.of_manual_step, steps_for_limit_range_defaults(culprit.causes))
+    yield from map(Fix.of_manual_step, steps_for_limit_range_defaults(culprit.causes))
 
 
 REMEDY: Final = Remedy(propose=_propose)

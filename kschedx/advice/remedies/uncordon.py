@@ -7,9 +7,9 @@ and offers it as a fix only if the pod then fits.
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import Edit
 from kschedx.advice.edits.nodes import Uncordon
+from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trials.incident import Incident, Proposal
 from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
@@ -43,13 +43,13 @@ def _with_nodes_of_old_pods(incident: Incident) -> Iterator[Proposal]:
         if name in cluster.nodes and cluster.nodes[name].node.spec.unschedulable
     ]
     for fix in list(incident.fixes):
-        if fix.complete or set(fix.codes) != {Uncordon.code}:
+        if fix.solves_problem or set(fix.codes) != {Uncordon.code}:
             continue
         further = [edit for edit in uncordons if edit not in fix.edits]
         if not further:
             continue
-        wider_fix = incident.tested(Candidate((*fix.edits, *further)))
-        if wider_fix.complete:
+        wider_fix = incident.tested(Fix((*fix.edits, *further)))
+        if wider_fix.solves_problem:
             incident.withdraw(fix)
             yield wider_fix
             return

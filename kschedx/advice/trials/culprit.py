@@ -12,7 +12,6 @@ the change has added or altered.
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.corrections import RestoreValue
 from kschedx.advice.edits.creation import LowerSecurityLevel
 from kschedx.advice.edits.deletions import DeleteBarePod
@@ -25,7 +24,8 @@ from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.edits.rollback import ScaleBack, UndoOtherRollout, UndoRollout
 from kschedx.advice.edits.workloads import RaiseQuota, ReduceReplicas
-from kschedx.advice.fix_facts import Losses
+from kschedx.advice.fix import Fix
+from kschedx.advice.trial import Losses
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.diagnosis.explain.history.change import ChangeCode, RecentChange, Suspect
 from kschedx.diagnosis.rows.row import Label, Row
@@ -44,11 +44,11 @@ DROPS_NODE_RULE: Final = (DropNodeSelector, DropNodeAffinity, WidenNodeAffinity)
 KEEPS_PLACE: Final = Row(Label.RESULT, "pods of lower priority cannot take its place again")
 
 
-def outranks_displacers(candidate: Candidate, problem: ProblemFacts) -> bool:
+def outranks_displacers(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether the fix raises the pod's priority above that of the pods in its place."""
     edit = candidate.edits[0]
     other_pods = pods_in_its_place(problem)
-    if not (other_pods and candidate.complete and isinstance(edit, RaisePriority)):
+    if not (other_pods and candidate.solves_problem and isinstance(edit, RaisePriority)):
         return False
     return all(pod.priority < edit.priority for pod in other_pods)
 
@@ -58,7 +58,7 @@ def _causes_of(problem: ProblemFacts) -> Sequence[Suspect]:
     return problem.culprit.causes if problem.culprit else ()
 
 
-def changes_taken_back(candidate: Candidate, problem: ProblemFacts) -> list[Suspect]:
+def changes_taken_back(candidate: Fix, problem: ProblemFacts) -> list[Suspect]:
     """Return those of the culprit's changes that the fix takes back, or keeps in check."""
     edits = candidate.all_edits
     undone = []
@@ -68,7 +68,7 @@ def changes_taken_back(candidate: Candidate, problem: ProblemFacts) -> list[Susp
     return undone
 
 
-def takes_back_culprit(candidate: Candidate, problem: ProblemFacts) -> bool:
+def takes_back_culprit(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether the fix takes back any change of the culprit."""
     return bool(changes_taken_back(candidate, problem))
 
@@ -92,7 +92,7 @@ def _drops_changed_selector(edit: Edit, problem: ProblemFacts) -> bool:
     return edit.key in earlier.spec.node_selector
 
 
-def removes_safeguard(candidate: Candidate, problem: ProblemFacts) -> bool:
+def removes_safeguard(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether the fix takes back a change that protects the cluster, such as a new taint."""
     changes = problem.culprit.changes if problem.culprit else ()
     return any(_removes_safeguard(changes, edit) for edit in candidate.all_edits)
@@ -145,13 +145,13 @@ def workloads_left_short(effects: Iterable[Effect], problem: ProblemFacts) -> li
     return list(filter(is_left_short, effects))
 
 
-def passes_shortage_on(candidate: Candidate, problem: ProblemFacts) -> bool:
+def passes_shortage_on(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether the fix costs other workloads pods, or leaves the culprit without any."""
     has_other_losses = candidate.losses(blamed_workloads(problem)).short > 0
-    return has_other_losses or bool(workloads_left_short(candidate.effects, problem))
+    return has_other_losses or bool(workloads_left_short(candidate.trial.effects, problem))
 
 
-def losses_of(candidate: Candidate, problem: ProblemFacts) -> Losses:
+def losses_of(candidate: Fix, problem: ProblemFacts) -> Losses:
     """Count the workloads that the fix harms, without culprits that only give back their gain.
 
     If the fix takes more than that from any culprit whose change it undoes, all culprits count.
@@ -170,7 +170,7 @@ def losses_of(candidate: Candidate, problem: ProblemFacts) -> Losses:
     return candidate.losses(_workloads_of(pods, problem))
 
 
-def _only_gives_back(candidate: Candidate, suspect: Suspect, problem: ProblemFacts) -> bool:
+def _only_gives_back(candidate: Fix, suspect: Suspect, problem: ProblemFacts) -> bool:
     """Return whether the suspect's workload keeps the pods that it had before its change.
 
     Return False in any case if it outranks the waiting pod, is a DaemonSet, or has no controller.
@@ -186,7 +186,7 @@ def _only_gives_back(candidate: Candidate, suspect: Suspect, problem: ProblemFac
     # A Job may give up all its pods. Others keep their earlier replicas, and at least one.
     min_pods = 0 if workload_kind(owner).runs_to_completion else suspect.replicas or 1
     workloads = _workloads_of(suspect.pods, problem)
-    effects = (effect for effect in candidate.effects if effect.workload in workloads)
+    effects = (effect for effect in candidate.trial.effects if effect.workload in workloads)
     if any(effect.after.min < min(min_pods, effect.before) for effect in effects):
         return False
     return all(

@@ -15,7 +15,7 @@ from typing import Any
 from kschedx.advice.edits.drains import BeforeDrain
 from kschedx.advice.edits.edit import Edits, apply_all, apply_to_workload
 from kschedx.advice.trials.risk_of_change import LIMIT_KINDS, RiskOfChange
-from kschedx.advice.trials.search import Trial
+from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import replace
 from kschedx.changes.detection.runs import as_script_run
 from kschedx.model.cluster.ownership import Owner
@@ -25,7 +25,7 @@ from kschedx.replay.simulate.scenario import PlainChange, Scenario, Simulated
 
 
 def edit_change(
-    goal: RiskOfChange, trial: Trial, edits_of_others: Mapping[Owner, Edits]
+    goal: RiskOfChange, trial: ProposedEdits, edits_of_others: Mapping[Owner, Edits]
 ) -> tuple[Scenario, Simulated | None]:
     """Return the user's change with the trial's edits, and the preparation for it.
 

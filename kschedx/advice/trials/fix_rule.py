@@ -8,7 +8,7 @@ the rules that the searches apply themselves. Most others are in `advice/rules.p
 from collections.abc import Callable
 from typing import Final
 
-from kschedx.advice.candidate import Candidate
+from kschedx.advice.fix import Fix, Relation
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.base.record import Record
 
@@ -20,7 +20,7 @@ class FixRule(Record):
     """The rule's name in JSON. Names never change."""
     reason: str
     """A sentence for users, which --details and docs/fixes.md print."""
-    is_broken: Callable[[Candidate, ProblemFacts], bool] = lambda *_: False
+    is_broken: Callable[[Fix, ProblemFacts], bool] = lambda *_: False
     """Returns whether a candidate breaks the rule. By default, other code has to decide that."""
     needs_simulation: bool = True
     """Whether `is_broken` can be asked only after the candidate has been simulated."""
@@ -41,13 +41,12 @@ ONLY_MOVES: Final = FixRule(
 )
 TOO_COSTLY: Final = FixRule("too-costly", "In a large cluster, only --all-fixes simulates it.")
 NO_BETTER: Final = FixRule("no-better", "Another fix does the same, or is of the same kind.")
-OTHER_ORDER: Final = FixRule("other-order", "It fails if the events come in another order.")
 NO_PLACE: Final = FixRule(
     "no-place", "The card is full, or has two fixes that change the same part.", keeps_detail=True
 )
 LESSER_RISK: Final = FixRule(
     "answers-the-verdict",
     "It is for a lesser risk than the one in the verdict.",
-    lambda candidate, _: candidate.is_for_lesser_risk,
+    lambda candidate, _: candidate.relation is Relation.FOR_LESSER_RISK,
     keeps_detail=True,
 )

@@ -1,9 +1,10 @@
 """Tests fixes for one risk of the user's planned change, by simulating that change again.
 
-The `Goal` is that the risk goes away, such as "the rollout of web gets stuck". A `Trial` is a set
-of edits that may achieve that, such as a lower request. `Goal.simulate` runs the change with those
-edits, and returns a `SimulatedTrial`, which says whether the goal is reached and at what cost.
-Kubernetes leaves the order of many events open, so a trial has to work in more than one order.
+The `Goal` is that the risk goes away, such as "the rollout of web gets stuck". A `ProposedEdits` is
+a set of edits that may achieve that, such as a lower request. `Goal.simulate` runs the change with
+those edits, and returns a `SimulatedTrial`, which says whether the goal is reached and at what
+cost. Kubernetes leaves the order of many events open, so a trial has to work in more than one
+order.
 
 In a simulation, `world` is the cluster at the end, and `world.subjects` are the workloads that the
 change writes. `goal.rollout` is set only if the risk is a stuck rollout, and `goal.drain` only if
@@ -15,18 +16,18 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.cloud_pools import remedy_kind_in_cluster
 from kschedx.advice.edits.drains import RestartElsewhere
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.edits.moves import held_pods, moved_pods
 from kschedx.advice.edits.resources import LowerAmount, LowerRequest
+from kschedx.advice.fix import Fix
 from kschedx.advice.harm import forbidden_reason
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.edited_change import edit_change
 from kschedx.advice.trials.places import MAX_SHOWN
 from kschedx.advice.trials.risk_of_change import RiskOfChange
-from kschedx.advice.trials.search import Trial
+from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import Record, cached_property, field, replace
 from kschedx.base.words import join_few_names
 from kschedx.base.work import Allowance, SearchKind, extra_work_limit
@@ -79,8 +80,8 @@ class Goal(RiskOfChange):
     wants_all: bool = True
     """Whether the user also wants the fixes that the short answer has no place for."""
     shown_fix_count: int = MAX_SHOWN
-    """The number of fixes that are shown, and so must hold in all orders of events."""
-    working_fixes: list[Candidate] = field(default_factory=list)
+    """The number of fixes that the answer shows."""
+    working_fixes: list[Fix] = field(default_factory=list)
     """The fixes that have worked so far."""
     failed: dict[tuple[str, ...], FailedEdits] = field(default_factory=dict)
     """How a stuck rollout ends with the last edits that did not help, by the codes of the edits."""
@@ -113,9 +114,9 @@ class Goal(RiskOfChange):
     @cached_property
     def without_edits(self) -> SimulatedTrial:
         """The change as the user has planned it, in the form of a trial without edits."""
-        return SimulatedTrial(self, Trial(()), self.run)
+        return SimulatedTrial(self, ProposedEdits(()), self.run)
 
-    def simulate(self, trial: Trial) -> SimulatedTrial:
+    def simulate(self, trial: ProposedEdits) -> SimulatedTrial:
         """Simulate the change with the trial's edits. The result is cached.
 
         It runs in the order of events that had the risk. If the edits work there, it also runs in
@@ -141,7 +142,7 @@ class Goal(RiskOfChange):
             self.simulated_trials[key] = tried
         return self.simulated_trials[key]
 
-    def edits_of_others(self, trial: Trial) -> dict[Owner, Edits]:
+    def edits_of_others(self, trial: ProposedEdits) -> dict[Owner, Edits]:
         """Return the trial's edits, adapted to each workload of `same_cause_goals` they fit."""
         if trial.is_for_one_workload or trial.scenario or trial.owner not in (None, self.owner):
             return {}
@@ -155,7 +156,7 @@ class Goal(RiskOfChange):
                 edits_by_owner[other.owner] = edits
         return edits_by_owner
 
-    def is_as_good(self, trial: Trial, edits: Edits) -> bool:
+    def is_as_good(self, trial: ProposedEdits, edits: Edits) -> bool:
         """Return whether `edits` reach the goal, at no higher cost than the trial's own edits.
 
         If the trial's own edits fail, it is enough that `edits` reach the goal.
@@ -181,32 +182,29 @@ class Goal(RiskOfChange):
             and original.rollout.run.outcome is variant.rollout.run.outcome
         )
 
-    def tested(self, trial: Trial) -> Candidate:
+    def tested(self, trial: ProposedEdits) -> Fix:
         """Return the trial as a possible fix, with its outcome and any reason not to make it."""
         tried = self.simulate(trial)
         edits = trial.edits
         model = trial.source_candidate
         still_failing = tried.still_failing
-        fix = replace(
-            Candidate(edits).with_outcome(tried.outcome),
-            stated_kind=self.kind_of(trial),
-            displaced_count=len(tried.newly_stuck_workloads),
-            still_at_risk=len(still_failing),
-            may_fall_short=bool(still_failing or (tried.rollout and tried.outcome.stop)),
-        )
+        fix = Fix(edits, stated_kind=self.kind_of(trial)).with_outcome(tried.outcome)
+        fix = fix.with_trial(still_at_risk=len(still_failing))
+        fix = fix.with_price(displaced_count=len(tried.newly_stuck_workloads))
+        if still_failing or (tried.rollout and tried.outcome.stop):
+            fix = fix.in_doubt()
         if model is not None:
-            fix = replace(
-                fix, notes=model.notes, dips=model.dips, repairs_cause=model.repairs_cause
-            )
+            fix = replace(fix, notes=model.notes, repairs_cause=model.repairs_cause)
+            fix = fix.with_price(dips=model.trial.price.dips)
         if self.rollout is None:
-            fix = fix.with_baseline_harm(self.run.effects)
+            fix = replace(fix, trial=fix.trial.compared_with(self.run.effects))
         if tried.owner != self.owner and tried.owner in self.run.world.subjects:
             fix = replace(fix, other_workload=tried.owner)
         # The edits of a trial with a `source_candidate` are already known to be harmless.
         unchecked_edits = () if model else edits
         return fix.with_harm(forbidden_reason(unchecked_edits, self.pod(trial.owner), self.cluster))
 
-    def kind_of(self, trial: Trial) -> RemedyKind:
+    def kind_of(self, trial: ProposedEdits) -> RemedyKind:
         """Return the kind of fix that the trial would be."""
         # The kind of a cut depends on its amount, which the search may have changed since
         # `source_candidate`.
@@ -219,7 +217,7 @@ class SimulatedTrial(Record, dict=True):
     """The simulation of the user's change with one trial's edits, in one order of events."""
 
     goal: Goal
-    trial: Trial
+    trial: ProposedEdits
     simulated_part: Simulated
     """The simulation that was run. It may cover only one part of a script, such as one rollout."""
     preparation: Simulated | None = None
@@ -305,7 +303,7 @@ class SimulatedTrial(Record, dict=True):
         return [
             SimulatedTrial(
                 other,
-                Trial(
+                ProposedEdits(
                     own_edits.get(other.owner, self.trial.edits),
                     source_candidate=self.trial.source_candidate,
                 ),
@@ -499,12 +497,12 @@ class SimulatedTrial(Record, dict=True):
                 return find_stop_of_restart(rollout.worst.result, rollout.worst.item)
         return None
 
-    def with_next_rollout(self, candidate: Candidate) -> Candidate:
+    def with_next_rollout(self, candidate: Fix) -> Fix:
         """Return the candidate with `next_rollout` recorded in its outcome."""
         if candidate.outcome is None or self.next_rollout is None:
             return candidate
         outcome = replace(candidate.outcome, next_rollout=self.next_rollout)
-        return replace(candidate, outcome=outcome)
+        return candidate.with_trial(outcome=outcome)
 
     @cached_property
     def drain_run(self) -> DrainRun:

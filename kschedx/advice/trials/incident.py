@@ -11,12 +11,12 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import Edit, Edits
+from kschedx.advice.fix import Fix
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.review import Review
-from kschedx.advice.trials.search import Trial
+from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import replace
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.model.api.pod import Pod
@@ -30,7 +30,7 @@ from kschedx.replay.simulate.outcome import Outcome
 if TYPE_CHECKING:
     from kschedx.diagnosis.explain.investigation import Investigation
 
-Proposal = Edits | Trial | Candidate
+Proposal = Edits | ProposedEdits | Fix
 """What a remedy yields: edits to simulate, or a candidate fix that it has tested itself."""
 
 
@@ -39,7 +39,7 @@ class Incident(ABC):
 
     review: Review
     """The rules that a fix must pass, and the record of the candidates that they have rejected."""
-    fixes: list[Candidate]
+    fixes: list[Fix]
     """The candidates that have worked so far, and the steps that cannot be simulated."""
     cluster: ClusterView
     """The cluster in which the edits are made. For a planned change, it is the one before it."""
@@ -114,23 +114,23 @@ class Incident(ABC):
             return False  # No pod waits, or its rejection ends by itself and so needs no fix.
         return any(evidence.attempt.grouped.example_causes(kind) for kind in kinds)
 
-    def tested(self, candidate: Candidate) -> Candidate:
+    def tested(self, candidate: Fix) -> Fix:
         """Return the candidate with the outcome of its edits."""
         return candidate.with_outcome(self.outcome(candidate.edits))
 
     def has_fix(self, code: str) -> bool:
         """Return whether a complete, harmless fix has an edit with this code, like "add-node"."""
-        return any(fix.complete and not fix.harm and code in fix.codes for fix in self.fixes)
+        return any(fix.solves_problem and not fix.harm and code in fix.codes for fix in self.fixes)
 
     def note_failure(self, code: str, message: str, reason: str) -> None:  # noqa: B027
         """Record why an edit is impossible. By default, do nothing: only a rollout reports that."""
 
-    def withdraw(self, fix: Candidate) -> None:
+    def withdraw(self, fix: Fix) -> None:
         """Forget a fix, because a remedy is about to propose a better one of the same kind."""
         self.fixes.remove(fix)
 
 
-def add_to_fixes(candidate: Candidate, fixes: list[Candidate]) -> None:
+def add_to_fixes(candidate: Fix, fixes: list[Fix]) -> None:
     """Add a candidate to `fixes`, in place of a manual step that it carries out, if there is one.
 
     A manual step is untested advice from the diagnosis. The candidate keeps that step's wording.
@@ -145,7 +145,7 @@ def add_to_fixes(candidate: Candidate, fixes: list[Candidate]) -> None:
                 source_step=step,
                 stated_kind=step.remedy,
                 repairs_cause=fix.repairs_cause,
-                is_for_second_cause=fix.is_for_second_cause,
+                relation=fix.relation,
             )
             return
     fixes.append(candidate)

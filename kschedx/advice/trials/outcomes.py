@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from itertools import dropwhile
 from typing import Any, cast
 
-from kschedx.advice.candidate import Candidate, pods_to_recreate
+from kschedx.advice.commands.edit_steps import pods_to_recreate
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.deletions import RecreatePods
 from kschedx.advice.edits.edit import Edits, PodEdit, apply_all, apply_to_workload
@@ -18,6 +18,7 @@ from kschedx.advice.edits.moves import held_pods, moved_pods
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.edits.rollback import UndoRollout
 from kschedx.advice.edits.workloads import NEXT_ROLLOUT_NOTE, ScaleDown
+from kschedx.advice.fix import Fix
 from kschedx.advice.repetition import Repetition
 from kschedx.advice.trials.amounts import find_lasting_cut, minimize_amounts
 from kschedx.advice.trials.facts import is_in_rollout
@@ -159,20 +160,18 @@ class OutcomeSimulator:
             )
         return None
 
-    def tested(
-        self, fix: Candidate, pod: Pod, wanted: WantedOutcome = WantedOutcome.ANY
-    ) -> Candidate:
+    def tested(self, fix: Fix, pod: Pod, wanted: WantedOutcome = WantedOutcome.ANY) -> Fix:
         """Return the fix with its outcome."""
         return fix.with_outcome(self.of(fix.edits, pod, wanted))
 
     def with_least_amounts(
         self,
-        fix: Candidate,
+        fix: Fix,
         pod: Pod,
         wanted: WantedOutcome = WantedOutcome.ANY,
         *,
         may_grow: bool = False,
-    ) -> Candidate:
+    ) -> Fix:
         """Return the fix with the mildest amounts that solve the problem, and with its outcome.
 
         Amounts are numbers in the edits, such as of new nodes. If none solve the problem, they stay
@@ -212,7 +211,7 @@ class OutcomeSimulator:
 
         edits = minimize_amounts(edits, is_enough)
         if edits != fix.edits:
-            fix = replace(fix, edits=edits, nodes=())
+            fix = replace(fix, edits=edits).with_trial(nodes=())
         fix = self.tested(fix, pod)
         if is_costly:  # The refinements below would take many more simulations.
             return fix
@@ -231,7 +230,7 @@ class OutcomeSimulator:
         missing_pods = (outcome.wanted - outcome.ready) or 1
         return tuple(edit.for_more_pods(missing_pods) for edit in edits)
 
-    def _with_lasting_amount(self, fix: Candidate, pod: Pod, goal: Outcome) -> Candidate:
+    def _with_lasting_amount(self, fix: Fix, pod: Pod, goal: Outcome) -> Fix:
         """Return the fix with a still lower request, if the next rollout needs that."""
         if fix.outcome is None or fix.outcome.next_rollout is None:
             return fix  # Nothing is known to stop the next rollout.
@@ -243,7 +242,7 @@ class OutcomeSimulator:
         deeper_cut = find_lasting_cut(fix.edits, lasts)
         if deeper_cut == fix.edits:
             return fix
-        return self.tested(replace(fix, edits=deeper_cut, nodes=()), pod).with_rows(
+        return self.tested(replace(fix, edits=deeper_cut).with_trial(nodes=()), pod).with_rows(
             NEXT_ROLLOUT_NOTE
         )
 

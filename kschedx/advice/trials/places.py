@@ -9,7 +9,7 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import Final
 
-from kschedx.advice.candidate import Candidate
+from kschedx.advice.fix import Fix
 from kschedx.advice.remedy_kinds import RemedyKind, Side
 
 MAX_SHOWN: Final = 3
@@ -20,10 +20,10 @@ MAX_PER_SIDE: Final = 2
 """The most fixes on a card that have the same side, so that the user has a real choice."""
 
 
-def would_be_shown(kind: RemedyKind, known: Sequence[Candidate]) -> bool:
+def would_be_shown(kind: RemedyKind, known: Sequence[Fix]) -> bool:
     """Return whether a fix of this kind could get a place on a card, beside the `known` fixes."""
     # Only a complete fix without losses, of an equal or more preferred kind, is sure to come first.
-    harmless_fixes = (fix for fix in known if fix.complete and not any(fix.losses()))
+    harmless_fixes = (fix for fix in known if fix.solves_problem and not any(fix.losses()))
     count_by_side = Counter(
         fix.remedy_kind.side for fix in harmless_fixes if fix.remedy_kind <= kind
     )

@@ -6,9 +6,9 @@ is put into the simulated cluster directly, so it has to pass the API server her
 
 from typing import Any, cast
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.claims import CorrectSelector, ProvideClaim, RecreateClaim
 from kschedx.advice.edits.edit import Edits, PodEdit, apply_all, apply_to_workload
+from kschedx.advice.fix import Fix
 from kschedx.advice.kubectl.admission import is_claim_refused, pod_refusal
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.model.api.pod import Pod
@@ -17,7 +17,7 @@ from kschedx.model.cluster.ownership import job_of_pod
 from kschedx.model.cluster.views import ClusterView
 
 
-def recreates_refused_object(candidate: Candidate, problem: ProblemFacts) -> bool:
+def recreates_refused_object(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether the API server would refuse a pod or a claim that the fix recreates."""
     pod = problem.pod
     cluster = problem.cluster

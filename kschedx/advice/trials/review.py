@@ -7,9 +7,9 @@ the answer say why an obvious fix is missing.
 
 from collections.abc import Iterable, Sequence
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import Edits
-from kschedx.advice.fix import MoveOutcome, RejectedFix
+from kschedx.advice.fix import Fix
+from kschedx.advice.fixes import MoveOutcome, RejectedFix
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.fix_rule import FixRule
 from kschedx.base.record import replace
@@ -33,7 +33,7 @@ class Review:
         self.move_outcome: MoveOutcome | None = None
         """How the search for pods to move has ended; None if there was none."""
 
-    def reject(self, candidate: Candidate, rule: FixRule) -> None:
+    def reject(self, candidate: Fix, rule: FixRule) -> None:
         """Record that the candidate has lost by this rule, unless a similar one already has."""
         key = rule.name, *dict.fromkeys(candidate.codes)
         # A search may reject edits for an exact reason, and its loop then again for a general one.
@@ -42,7 +42,7 @@ class Review:
         if key not in self.rejected and not was_just_rejected:
             self.rejected[key] = RejectedFix(candidate.message, rule.name, rule.reason)
 
-    def rejected_beside(self, offered: Iterable[Candidate]) -> tuple[RejectedFix, ...]:
+    def rejected_beside(self, offered: Iterable[Fix]) -> tuple[RejectedFix, ...]:
         """Return the rejected fixes, except those with the kinds of edits of an offered one."""
         offered_codes = {tuple(dict.fromkeys(fix.codes)) for fix in offered if not fix.manual_step}
         return tuple(
@@ -52,7 +52,7 @@ class Review:
         )
 
     def is_worth_simulating(
-        self, candidate: Candidate, known: Sequence[Candidate] = (), *, with_details: bool = True
+        self, candidate: Fix, known: Sequence[Fix] = (), *, with_details: bool = True
     ) -> bool:
         """Return False, and record why, if a rule rejects the candidate whatever its outcome.
 
@@ -70,14 +70,14 @@ class Review:
 
     def allows(self, edits: Edits) -> bool:
         """Return False, and record why, if a rule drops these edits before any simulation."""
-        return self.is_worth_simulating(Candidate(edits))
+        return self.is_worth_simulating(Fix(edits))
 
-    def would_show(self, candidate: Candidate) -> bool:
+    def would_show(self, candidate: Fix) -> bool:
         """Return False if a rule moves the candidate to --details, as far as is known yet."""
         rules = (rule for rule in self.rules if rule.keeps_detail)
         return not any(rule.is_broken(candidate, self.problem) for rule in rules)
 
-    def apply_rules(self, simulated: Iterable[Candidate]) -> list[Candidate]:
+    def apply_rules(self, simulated: Iterable[Fix]) -> list[Fix]:
         """Return the simulated candidates that no rule drops.
 
         A candidate that only --details shows gets the name of the first such rule in its `rule`.

@@ -15,12 +15,12 @@ import math
 from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.corrections import CorrectNodeLabel
 from kschedx.advice.edits.edit import Edit, Edits, Step, remedy_kind_of
 from kschedx.advice.edits.host_network import ChangeHostPort, DropHostPort
 from kschedx.advice.edits.resources import LowerRequest
+from kschedx.advice.fix import Fix
 from kschedx.advice.remedy_kinds import RemedyKind, Side
 from kschedx.advice.trials.fix_rule import DOES_NOT_HELP, NO_BETTER, NO_PLACE, FixRule
 from kschedx.advice.trials.places import would_be_shown
@@ -36,7 +36,7 @@ _PATIENCE_FOR_CLUSTER_FIX: Final = 3
 """A search goes on this many times as long while none of its fixes changes the cluster."""
 
 
-class Trial(Record):
+class ProposedEdits(Record):
     """A set of edits that the search for fixes tries out in a simulation."""
 
     edits: Edits
@@ -46,7 +46,7 @@ class Trial(Record):
     """Whether a complete fix is known, so that a partial one is useless. `search` sets it."""
     is_exact: bool = False
     """Whether the amounts are as small as they should be, so that the search leaves them."""
-    source_candidate: Candidate | None = None
+    source_candidate: Fix | None = None
     """The candidate that these edits come from, if a remedy has already found them harmless."""
 
     # The rest matters only if the edits are tested with the user's change.
@@ -60,7 +60,7 @@ class Trial(Record):
     """Whether to leave out the other workloads that have the same cause."""
 
 
-T = TypeVar("T", bound=Trial)
+T = TypeVar("T", bound=ProposedEdits)
 
 
 class Solver(Generic[T]):
@@ -73,7 +73,7 @@ class Solver(Generic[T]):
         """
         raise NotImplementedError
 
-    def replay(self, trial: T) -> Candidate | T | None:
+    def replay(self, trial: T) -> Fix | T | None:
         """Test the trial's edits, and return a fix if they work.
 
         Otherwise, return an extended trial to test next, or None to give up. If the fix must not be
@@ -85,9 +85,9 @@ class Solver(Generic[T]):
         """Return the kind of fix that these edits would be."""
         return remedy_kind_of(edits)
 
-    def can_come_first(self, fix: Candidate) -> bool:
+    def can_come_first(self, fix: Fix) -> bool:
         """Return whether a fix is good enough to come first, so that later trials get less work."""
-        return fix.complete
+        return fix.solves_problem
 
 
 class SearchLimits(Record):
@@ -109,21 +109,21 @@ class SearchLimits(Record):
 
 
 def search(
-    solver: Solver[T], limits: SearchLimits, review: Review, known: Sequence[Candidate] = ()
-) -> list[Candidate]:
+    solver: Solver[T], limits: SearchLimits, review: Review, known: Sequence[Fix] = ()
+) -> list[Fix]:
     """Test the solver's trials in order, and return the fixes that work, the harmful ones last.
 
     `review` has the rules that a fix must pass, and records why the others have lost. `known` are
     the fixes of an earlier search. They count toward the limits, and are not returned.
     """
     fixes = list(known)
-    harmful_fixes: list[Candidate] = []
-    card_fixes: list[Candidate] = []
+    harmful_fixes: list[Fix] = []
+    card_fixes: list[Fix] = []
     # The block ends early, with the fixes so far, if it uses up its allowance of work.
     with Allowance(SearchKind.FIXES) as allowance:
         for trial in solver.trials():
-            proposed = Candidate(trial.edits, stated_kind=solver.kind_of(trial.edits))
-            has_complete_fix = limits.is_solved or any(fix.complete for fix in card_fixes)
+            proposed = Fix(trial.edits, stated_kind=solver.kind_of(trial.edits))
+            has_complete_fix = limits.is_solved or any(fix.solves_problem for fix in card_fixes)
             # A search that extends an earlier one is meant to find more, so it saves no work.
             is_solved = has_complete_fix and not known
             with_details = limits.with_details or not is_solved
@@ -131,7 +131,7 @@ def search(
                 continue
 
             # The result is either a fix, or the rule by which the trial loses.
-            result: Candidate | FixRule = NO_PLACE
+            result: Fix | FixRule = NO_PLACE
             if not limits.only_shown or would_be_shown(proposed.remedy_kind, card_fixes):
                 result = _replayed(
                     solver, replace(trial, is_alternative=is_solved), limits, fixes, review
@@ -149,7 +149,7 @@ def search(
             if sum(not fix.is_partial for fix in fixes) >= limits.max_fixes:
                 break
             if not known and any(map(solver.can_come_first, fixes)):
-                sides = {fix.remedy_kind.side for fix in fixes if fix.complete}
+                sides = {fix.remedy_kind.side for fix in fixes if fix.solves_problem}
                 allowance.limit_further_fixes(
                     1 if Side.CLUSTER in sides else _PATIENCE_FOR_CLUSTER_FIX
                 )
@@ -158,21 +158,21 @@ def search(
 
 
 def _replayed(
-    solver: Solver[T], trial: T, limits: SearchLimits, fixes: Sequence[Candidate], review: Review
-) -> Candidate | FixRule:
+    solver: Solver[T], trial: T, limits: SearchLimits, fixes: Sequence[Fix], review: Review
+) -> Fix | FixRule:
     """Test a trial and its extensions. Return the fix that works, or the rule by which it loses."""
     while not _is_pointless(trial.edits, fixes, limits):
         stop_if_out_of_work()
         charge_work(Units.FIX_TRIED)
         result = solver.replay(trial)
         review.replays += 1
-        if result is None or isinstance(result, Candidate):
+        if result is None or isinstance(result, Fix):
             return result or DOES_NOT_HELP
         trial = replace(result, depth=trial.depth + 1, is_alternative=trial.is_alternative)
     return NO_BETTER
 
 
-def _is_pointless(edits: Edits, fixes: Sequence[Candidate], limits: SearchLimits) -> bool:
+def _is_pointless(edits: Edits, fixes: Sequence[Fix], limits: SearchLimits) -> bool:
     """Return whether the edits need no replay, because they cannot improve on the fixes."""
     return limits.max_per_kind is not None and (
         _count_same_kind(edits, fixes) >= limits.max_per_kind
@@ -180,7 +180,7 @@ def _is_pointless(edits: Edits, fixes: Sequence[Candidate], limits: SearchLimits
     )
 
 
-def _is_redundant(fix: Candidate, kept: Sequence[Candidate], limits: SearchLimits) -> bool:
+def _is_redundant(fix: Fix, kept: Sequence[Fix], limits: SearchLimits) -> bool:
     """Return whether a replayed fix adds nothing to the fixes that are kept already."""
     if limits.max_per_kind is None:
         return any(set(other.edits) == set(fix.edits) for other in kept)
@@ -190,12 +190,12 @@ def _is_redundant(fix: Candidate, kept: Sequence[Candidate], limits: SearchLimit
     return same_kind >= limits.max_per_kind or any(_makes_unnecessary(other, fix) for other in kept)
 
 
-def _count_same_kind(edits: Edits, fixes: Sequence[Candidate]) -> int:
+def _count_same_kind(edits: Edits, fixes: Sequence[Fix]) -> int:
     """Return how many of the fixes have the same kinds of edits as `edits`, in the same order."""
     return [fix.codes for fix in fixes].count(tuple(edit.code for edit in edits))
 
 
-def _cannot_beat_fix(edits: Edits, fix: Candidate) -> bool:
+def _cannot_beat_fix(edits: Edits, fix: Fix) -> bool:
     """Return whether the edits cannot be better than a fix that was already found."""
     # They include all edits of the fix.
     if all(any(_includes(edit, fix_edit) for edit in edits) for fix_edit in fix.edits):
@@ -239,7 +239,7 @@ def _includes(edit: Any, other: Any) -> bool:
     return bool(edit == other or (_lower_same_request(edit, other) and edit.after <= other.after))
 
 
-def _makes_unnecessary(earlier: Candidate, fix: Candidate) -> bool:
+def _makes_unnecessary(earlier: Fix, fix: Fix) -> bool:
     """Return whether an `earlier` fix makes `fix` unnecessary.
 
     This requires that every node in `fix.nodes` is also in `earlier.nodes`. The two fixes must also
@@ -250,7 +250,11 @@ def _makes_unnecessary(earlier: Candidate, fix: Candidate) -> bool:
     # with an empty `rule` stands for itself.
     earlier_rules = frozenset(edit.rule or edit for edit in earlier.edits)
     rules = frozenset(edit.rule or edit for edit in fix.edits)
-    same_victims = bool(fix.evicts) and earlier.evicts == fix.evicts and earlier.codes == fix.codes
+    same_victims = (
+        bool(fix.trial.evicts)
+        and earlier.trial.evicts == fix.trial.evicts
+        and earlier.codes == fix.codes
+    )
     is_longer = len(fix.edits) > len(earlier.edits) > 1 and fix.edits[0] == earlier.edits[0]
     is_alike = earlier_rules == rules or same_victims or is_longer
-    return is_alike and set(fix.nodes) <= set(earlier.nodes)
+    return is_alike and set(fix.trial.nodes) <= set(earlier.trial.nodes)

@@ -19,21 +19,21 @@ def with_result_row(fix: Fix, result: str) -> Fix:
     return replace(fix, notes=(result_row(result), *rows))
 
 
-def with_parts(fix: Fix, parts: Sequence[Fix], names: Sequence[str]) -> Fix:
-    """Return the fix together with `parts`, the same fix for the other workloads in `names`.
+def with_steps_of_parts(fix: Fix, parts: Sequence[tuple[str, Fix]]) -> Fix:
+    """Return the fix with the deliveries of `parts`, the same fix for other, named workloads."""
+    others = [(name, part.delivery) for name, part in parts]
+    return replace(fix, delivery=fix.delivery.joined_with(others)) if others else fix
 
-    The fix gets their steps, their diffs, and all their rows but the Result rows.
-    """
+
+def with_words_of_parts(fix: Fix, parts: Sequence[Fix]) -> Fix:
+    """Return the fix with the names of its described `parts`, and their rows except for Result."""
     if not parts:
         return fix
     rows = (row for part in parts for row in part.notes if row.label is not Label.RESULT)
-    notes = _merge_equal_statements(list(dict.fromkeys((*fix.notes, *rows))))
     return replace(
         fix,
-        title=f"{fix.action}, and likewise in {join_few_names(names)}",
-        steps=(*fix.steps, *(step for part in parts for step in part.steps)),
-        diffs=(*fix.diffs, *(diff for part in parts for diff in part.diffs)),
-        notes=tuple(notes),
+        title=f"{fix.action}, and likewise in {join_few_names(fix.delivery.also_in)}",
+        notes=tuple(_merge_equal_statements(list(dict.fromkeys((*fix.notes, *rows))))),
     )
 
 
@@ -52,7 +52,7 @@ def _merge_equal_statements(rows: Sequence[Row]) -> list[Row]:
             names = names_by_statement[statement]
             if len(names) > 1:
                 text = f"{join_all(names)} {statement}"
-                merged.append(Row(row.label, text, is_only_for_patch=row.is_only_for_patch))
+                merged.append(Row(row.label, text))
                 continue
         merged.append(row)
     return list(dict.fromkeys(merged))

@@ -87,8 +87,6 @@ class Row(Record):
     """The numbers for a bar that is drawn with the row, if it has one."""
     without_patch: Hidden[str] = ""
     """The text for an answer that offers no patches, if `text` says what becomes of one."""
-    is_only_for_patch: Hidden[bool] = False
-    """Whether an answer that offers no patches leaves the row out."""
 
     @classmethod
     def of(cls, label: Label, sentence: Sentence) -> Self:

@@ -2,6 +2,7 @@
 
 Keys are in camelCase. The markers of `kschedx.base.published` make exceptions: a `Hidden` field is
 left out, a `@published` property is included, and a list of `NodeNames` is cut and gets a count.
+A fix is written by `fix_json`.
 """
 
 import enum
@@ -12,9 +13,11 @@ from typing import Any, Final, NamedTuple, get_type_hints
 
 import msgspec
 
+from kschedx.advice.fix import Fix
 from kschedx.base.published import HIDDEN, NAMED, SHORTENED, published
 from kschedx.base.record import Record
 from kschedx.base.words import printable_json
+from kschedx.output.render.fix_json import fix_json
 
 API_VERSION: Final = "kschedx.io/v1"
 WHAT_IF_KEY: Final = "whatIf"
@@ -112,6 +115,8 @@ def _convert(value: Any) -> Any:
 
 
 def _convert_record(record: Any) -> dict[str, Any]:
+    if type(record) is Fix:
+        record = fix_json(record)
     published_values: dict[str, Any] = {}
     for name, key, marker in published_fields(record.__class__):
         value = getattr(record, name)

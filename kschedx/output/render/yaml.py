@@ -61,7 +61,9 @@ def render_kustomization(fix: Fix) -> str:
     # Comments describe the fix if it does harm, or if the patches do not solve the whole problem:
     # the fix is incomplete, leaves some pods waiting, or has a step without a patch.
     is_partial = (
-        not fix.complete or fix.placed_count != fix.waiting_count or not all(patches_by_step)
+        not fix.solves_problem
+        or fix.trial.placed_count != fix.trial.waiting_count
+        or not all(patches_by_step)
     )
     does_harm = any(row.label is Label.HARM for row in fix.rows)
     comments = fix.sentences if is_partial or does_harm else ()

@@ -5,7 +5,7 @@ is Kueue's object for such a job, and a "workload" is its owner, such as "Job ml
 and `@published` properties appear in JSON, except for the `Hidden` fields.
 """
 
-from kschedx.advice.fix import Fixes
+from kschedx.advice.fixes import Fixes
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record
 from kschedx.base.words import as_sentence_keeping_names, as_sentence_unless_ended

@@ -12,7 +12,8 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final, Self
 
-from kschedx.advice.fix import Fix, RejectedFix
+from kschedx.advice.fix import Fix
+from kschedx.advice.fixes import RejectedFix
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
 from kschedx.base.words import capitalized, format_count, inflect, join_all, join_names

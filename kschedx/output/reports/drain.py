@@ -5,7 +5,8 @@ is a drain in which new nodes replace the drained ones. Simultaneous events can 
 orders, so the drain may be simulated more than once, and the report keeps the worst run.
 """
 
-from kschedx.advice.fix import Fix, fix_by_number
+from kschedx.advice.fix import Fix
+from kschedx.advice.fixes import fix_by_number
 from kschedx.base.published import Hidden
 from kschedx.base.words import MAX_NAMES_LISTED, format_count, join_names
 from kschedx.changes.scenarios.drain.report import DrainOutcome, DrainRun

@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Hashable, Iterator, Mapping
 from typing import TYPE_CHECKING
 
-from kschedx.advice.fix import Fixes
+from kschedx.advice.fixes import Fixes
 from kschedx.base.published import Facts, Hidden, NodeNames, published
 from kschedx.base.record import Record, field, replace
 from kschedx.base.words import as_sentence, as_sentence_unless_ended, join_few_names

@@ -164,7 +164,7 @@ class OverviewRow(Record):
     @published
     def added_nodes(self) -> tuple[AddedNodes, ...]:
         """The nodes that `remedy` adds."""
-        return self.fix_for_all.added_nodes if self.fix_for_all else ()
+        return self.fix_for_all.delivery.added_nodes if self.fix_for_all else ()
 
 
 def overview_rows(

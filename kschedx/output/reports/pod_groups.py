@@ -6,7 +6,8 @@ labelled fact of the answer, such as "Needs: 2 cpu". The fields and `@published`
 in JSON, except for the `Hidden` fields.
 """
 
-from kschedx.advice.fix import Fix, Fixes, fix_by_number
+from kschedx.advice.fix import Fix
+from kschedx.advice.fixes import Fixes, fix_by_number
 from kschedx.base.published import Hidden, published
 from kschedx.base.words import format_count, inflect
 from kschedx.diagnosis.explain.gangs import GroupExplanation

@@ -15,7 +15,8 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.advice.edits.priority import RaisePriority
-from kschedx.advice.fix import Fix, Fixes, fix_by_number
+from kschedx.advice.fix import Fix
+from kschedx.advice.fixes import Fixes, fix_by_number
 from kschedx.base.published import Hidden, NodeNames, published
 from kschedx.base.words import (
     as_sentence_keeping_names,

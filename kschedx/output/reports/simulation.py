@@ -10,7 +10,7 @@ This class is not in `report.py`, so that `kschedx why` starts without importing
 from collections.abc import Iterable
 from typing import Final
 
-from kschedx.advice.fix import RejectedFix
+from kschedx.advice.fixes import RejectedFix
 from kschedx.base.published import Hidden, published
 from kschedx.base.words import as_sentence_unless_ended
 from kschedx.changes.verdicts.assessment import Assessment

@@ -9,7 +9,8 @@ The fields and `@published` properties appear in JSON, except for the `Hidden` f
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from kschedx.advice.fix import Fix, fix_by_number
+from kschedx.advice.fix import Fix
+from kschedx.advice.fixes import fix_by_number
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, field
 from kschedx.base.words import format_count, inflect, join_few_names, join_names

@@ -10,7 +10,8 @@ The fields and `@published` properties appear in JSON, except for the `Hidden` f
 
 from typing import Final
 
-from kschedx.advice.fix import Fix, fix_by_number
+from kschedx.advice.fix import Fix
+from kschedx.advice.fixes import fix_by_number
 from kschedx.base.errors import KschedxError
 from kschedx.base.published import Hidden, NodeNames, published
 from kschedx.base.record import Record

@@ -14,7 +14,8 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.advice.fix import LONGER_SEARCH, Fix, Fixes, fix_by_number
+from kschedx.advice.fix import Fix
+from kschedx.advice.fixes import LONGER_SEARCH, Fixes, fix_by_number
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import replace
 from kschedx.base.words import (
@@ -401,7 +402,7 @@ class WhyReport(Report, kw_only=True):
             return "Kueue was not replayed."
         if not any(explanation.was_replayed for explanation in self.explanations):
             fixes = self.creation_fixes.items if self.creation_fixes else ()
-            if any(fix.replayed for fix in fixes):
+            if any(fix.is_simulated for fix in fixes):
                 return f"Simulated with {self.scheduler_name}."
             return "The scheduler was not replayed."
         statuses = {

@@ -35,13 +35,13 @@ def added_by_command(command, cluster):
 def resizes(tmp_path, monkeypatch):
     """Ask about full nodes, and return each fix that resizes their pool, with its cluster."""
     described = []
-    describe = wording_module._of_edits
+    describe = wording_module._describe_edits
 
     def record(fix, wording):
         described.append((describe(fix, wording), wording))
         return described[-1][0]
 
-    monkeypatch.setattr(wording_module, "_of_edits", record)
+    monkeypatch.setattr(wording_module, "_describe_edits", record)
 
     def find(nodes, others, question, *, priority=0, complete=True):
         names = [item["metadata"]["name"] for item in nodes]
@@ -76,7 +76,7 @@ def assert_command_is_simulated(found, expected):
         _, grown = apply_all(fix.edits, wording.pod, wording.cluster)
         simulated = zones_of(grown) - zones_of(wording.cluster)
         assert simulated == +added_by_command(command, wording.cluster)
-        assert simulated.total() == sum(part.count for part in fix.added_nodes) == expected
+        assert simulated.total() == sum(part.count for part in fix.delivery.added_nodes) == expected
         assert re.search(rf"\b{expected} (more )?nodes", fix.action)
 
 

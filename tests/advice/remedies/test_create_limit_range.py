@@ -69,8 +69,8 @@ def why(tmp_path, *items: dict, output: str = "json") -> str:
 def test_default_limit_covers_the_request_of_the_sidecar(tmp_path, message, others, cpu):
     (fix,) = json.loads(why(tmp_path, *refused(message), *others))["creationFixes"]["items"]
 
-    _, manifest, *create = shlex.split(fix["steps"][0]["command"])
-    assert create == ["|", "kubectl", "create", "-n", "default", "-f", "-"]
+    _, _, manifest, *create = shlex.split(fix["steps"][0]["command"])
+    assert create == ["|", "kubectl", "create", "-f", "-"]
     assert json.loads(manifest)["spec"]["limits"] == [
         {"type": "Container", "default": {"cpu": cpu, "memory": "128Mi"}}
     ]

@@ -34,7 +34,7 @@ def test_a_remedy_that_was_tried_in_vain_is_no_step_of_a_fix():
     ]
     # With one node, the restart would leave a pod Pending. With two, api needs no restart.
     assert found[2].action.startswith("Add 2 nodes")
-    assert all(fix.complete and not any(fix.losses()) for fix in found)
+    assert all(fix.solves_problem and not any(fix.losses()) for fix in found)
     assert not any("default/api" in fix.action for fix in found)
 
 

@@ -30,7 +30,7 @@ def fixes(*objects: Object, minor: int = 35) -> tuple[list[str], list[str], list
     assert asked is not None
     found = replay(held, Release(minor)).explain(asked, with_fixes=True).explanation.fixes
     assert found is not None
-    replayed = [fix for fix in found.items if fix.replayed]
+    replayed = [fix for fix in found.items if fix.is_simulated]
     edits = [edit for fix in replayed for edit in fix.edits if edit.code != "add-node"]
     commands = [step.command for fix in found.items for step in fix.steps if step.command]
     return [edit.message for edit in edits], commands, [fix.harm for fix in found.avoid]

@@ -37,7 +37,7 @@ def test_competing_pod_is_held_back_by_a_real_operation(owner, action: str) -> N
         restart_report(cluster(*TWO_NODES, FULL_SET, pod("hungry", "3", owner=owner))), "hold-pods"
     )
 
-    assert (fix.action, fix.complete) == (f"{action} until the rollout is done", True)
+    assert (fix.action, fix.solves_problem) == (f"{action} until the rollout is done", True)
     assert "owner" in texts(fix, Label.ASK)
     suspend = """kubectl patch job/load -n default -p '{"spec":{"suspend":true}}'"""
     if owner is None:

@@ -23,7 +23,7 @@ def test_a_daemon_sets_request_is_lowered_until_it_fits_the_fullest_node() -> No
 
     fix = fix_with(simulate_upgrade(snapshot, [bigger], choice(), options()), "lower-request")
 
-    assert (fix.codes, fix.complete) == (("lower-request",), True)
+    assert (fix.codes, fix.solves_problem) == (("lower-request",), True)
     assert "DaemonSet web from 2500m to 1800m" in fix.action
 
 

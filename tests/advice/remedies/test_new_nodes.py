@@ -7,6 +7,7 @@ from typing import Any
 import msgspec
 import pytest
 
+from kschedx.advice.fix import Relation
 from kschedx.advice.remedies.new_nodes.models import node_like
 from kschedx.diagnosis.rows.row import Label
 from kschedx.model.api.meta import Object
@@ -38,7 +39,7 @@ def full(host: Node, spec: Mapping[str, Any] | None = None) -> tuple[Object, ...
 
 def new_nodes(*objects: Object) -> list[str]:
     """Return the fixes that add a node, apart from those for a second cause."""
-    fixes = (fix for fix in fixes_for(*objects).items if not fix.is_for_second_cause)
+    fixes = (fix for fix in fixes_for(*objects).items if fix.relation is not Relation.FOLLOW_UP)
     return [fix.message for fix in fixes if "add-node" in fix.codes]
 
 
@@ -153,7 +154,7 @@ def test_full_single_node_cluster_gets_a_worker() -> None:
 
     add, grow, *_ = fixes_for(*full(host)).items
 
-    assert (grow.replayed, "machine or VM" in grow.action) == (False, True)
+    assert (grow.is_simulated, "machine or VM" in grow.action) == (False, True)
     assert (add.codes, "worker node (4 cpu, 8Gi)" in add.action) == (("add-node",), True)
     assert "computer" in texts(add, Label.NOTE)
 
@@ -216,7 +217,7 @@ def test_new_node_helps_if_its_daemon_pod_evens_out_the_spread() -> None:
 
     fixes = fixes_for_pod(attempt, view, scheduler, thorough=True).items
 
-    assert [fix.nodes for fix in fixes if fix.codes == ("add-node",)] == [("a",)]
+    assert [fix.trial.nodes for fix in fixes if fix.codes == ("add-node",)] == [("a",)]
 
 
 def test_nodes_that_differ_only_by_zone_are_one_fix() -> None:

@@ -17,7 +17,7 @@ def test_partition_fix_is_reported_as_incomplete() -> None:
     )
     fix = fix_with(restart_report(snapshot), "set-partition")
 
-    assert (fix.complete, fix.outcome.stop.code) == (False, "held")
+    assert (fix.solves_problem, fix.outcome.stop.code) == (False, "held")
     assert "partition 1" in texts(fix, Label.RESULT)
 
 

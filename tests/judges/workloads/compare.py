@@ -229,7 +229,7 @@ def patch_differences(record: Raw) -> Iterator[str]:
         changed = [pod for pod in pods if _fields(pod, record) == expected[role(pod)]]
         yield from _stop_differences(stopped, _pods(record, record["after"]), changed)
         return
-    is_for_all = fix.complete and fix.placed_count == fix.waiting_count
+    is_for_all = fix.solves_problem and fix.trial.placed_count == fix.trial.waiting_count
     for pod in pods:
         if not pod.spec.node_name and (
             pod.name == waiting.name or (is_for_all and role(pod) == role(waiting))

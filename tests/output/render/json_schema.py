@@ -17,8 +17,10 @@ from fractions import Fraction
 from functools import cache
 from typing import Any, Final, Literal, Union, get_args, get_origin, get_type_hints
 
+from kschedx.advice.fix import Fix
 from kschedx.base.published import SHORTENED, published
 from kschedx.base.record import Record
+from kschedx.output.render.fix_json import FixJson
 from kschedx.output.render.json import (
     API_VERSION,
     MAX_NODE_NAMES,
@@ -67,15 +69,19 @@ def json_schema(name: str, *reports: type) -> Schema:
     }
 
 
+def _name(kind: type) -> str:
+    return kind.__name__.removesuffix("Json")
+
+
 def _reference(kind: type) -> Schema:
-    return {"$ref": f"#/$defs/{kind.__name__}"}
+    return {"$ref": f"#/$defs/{_name(kind)}"}
 
 
 def _add(kind: type, parts: dict[str, Schema]) -> None:
     """Add the JSON schema of the record class `kind` to the collection `parts`."""
-    if kind.__name__ in parts:
+    if _name(kind) in parts:
         return
-    parts[kind.__name__] = {}  # a type may refer to itself
+    parts[_name(kind)] = {}  # a type may refer to itself
     hints, texts = _hints(kind), _docstrings(kind)
     properties: dict[str, Schema] = {}
     for name, key, marker in published_fields(kind):
@@ -84,8 +90,8 @@ def _add(kind: type, parts: dict[str, Schema]) -> None:
             properties[count_key(key)] = {"type": "integer", **described}
             described = {"description": f"Up to {MAX_NODE_NAMES} of their names"}
         properties[key] = _schema(hints[name], parts) | described
-    parts[kind.__name__] = {
-        "title": kind.__name__,
+    parts[_name(kind)] = {
+        "title": _name(kind),
         "description": _text(kind.__doc__ or ""),
         "type": "object",
         "properties": properties,
@@ -122,7 +128,7 @@ def _schema(hint: Any, parts: dict[str, Schema]) -> Schema:
     if issubclass(hint, enum.Enum):
         return {"enum": [code(value) for value in hint]}
     assert issubclass(hint, Record), f"{hint} has no schema"
-    _add(hint, parts)
+    _add(FixJson if hint is Fix else hint, parts)
     return _reference(hint)
 
 

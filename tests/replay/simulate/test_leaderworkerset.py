@@ -156,5 +156,7 @@ def test_lower_request_is_certain_only_if_surge_groups_cannot_take_the_nodes(cou
 
     fixes = [fix for fix in report.explanations[0].fixes.items if "lower-request" in fix.codes]
     deletion = "kubectl delete pod -n default web-0 --wait=false --ignore-not-found"
-    assert [(fix.steps[-1].command, fix.complete) for fix in fixes] == [(deletion, is_certain)]
+    assert [(fix.steps[-1].command, fix.solves_problem) for fix in fixes] == [
+        (deletion, is_certain)
+    ]
     assert any(row.label == "Unsure" for row in fixes[0].rows) != is_certain

@@ -80,8 +80,12 @@ def test_a_misspelt_selector_is_corrected_first_and_without_a_patch_command() ->
     report = _report_with(snapshot, node_selector={"pool": "genral"})
 
     first = report.fixes[0]
-    assert (first.codes, first.complete, first.commands) == (("correct-node-label",), True, ())
-    assert "+   pool: general" in first.diffs[0].lines
+    assert (first.codes, first.solves_problem, first.commands) == (
+        ("correct-node-label",),
+        True,
+        (),
+    )
+    assert "+   pool: general" in first.delivery.diffs[0].lines
 
 
 def test_another_strategy_comes_before_a_lower_request_and_a_node() -> None:

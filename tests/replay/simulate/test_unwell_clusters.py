@@ -104,7 +104,7 @@ def test_restart_is_at_risk_if_a_pod_has_long_been_not_ready(kind: str, waiting:
     assert name in report.message
     assert report.best is not None
     assert report.best.outcome == "completes"
-    assert not any(fix.replayed for fix in report.fixes)
+    assert not any(fix.is_simulated for fix in report.fixes)
     assert simulate_all(snapshot, choice(), options()).outcome == "at-risk"
 
 

@@ -9,7 +9,7 @@ autoscaler in `scale_up`.
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple, cast
 
-from kschedx.advice.candidate import Candidate, steps_for_edits
+from kschedx.advice.commands.edit_steps import steps_for_edits
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.autoscaler import (
     AllowCapacityType,
@@ -20,6 +20,7 @@ from kschedx.advice.edits.autoscaler import (
 )
 from kschedx.advice.edits.edit import Edit, Edits
 from kschedx.advice.edits.placement import AddToleration
+from kschedx.advice.fix import Fix
 from kschedx.advice.trials.outcomes import shared_outcomes
 from kschedx.base.caching import cached_by_identity
 from kschedx.base.record import replace
@@ -41,7 +42,7 @@ from kschedx.replay.autoscalers.shortfalls import NodePoolShortfall
 class PoolFixes(NamedTuple):
     """The changes of pools that work, and whether the work limit has ended their search."""
 
-    items: tuple[Candidate, ...] = ()
+    items: tuple[Fix, ...] = ()
     limit_hit: bool = False
 
 
@@ -102,7 +103,7 @@ def _node_group_fixes(evidence: Evidence, scale_up: ScaleUp) -> dict[str, PoolFi
     zonal_names = (
         answer.name for answer in scale_up.answers if answer.name.startswith(zonal_prefix)
     )
-    fix = Candidate(edits, steps=steps_for_edits(edits, evidence.pod, evidence.cluster))
+    fix = Fix(edits).with_steps(steps_for_edits(edits, evidence.pod, evidence.cluster))
     return {next(zonal_names, group): PoolFixes((fix,))}
 
 
@@ -166,8 +167,8 @@ def karpenter_pool_fixes(pod: Pod, cluster: ClusterView, autoscaler: Autoscaler)
     with Allowance(SearchKind.NODE_POOL_CHANGES) as allowance:
         for shortfall in autoscaler.shortfalls(pod):
             if edits := tuple(_edits_for_shortfall(shortfall, cluster)):
-                fix = Candidate(edits, repairs_cause=True)
-                fixes.append(replace(fix, steps=steps_for_edits(edits, pod, cluster)))
+                fix = Fix(edits, repairs_cause=True)
+                fixes.append(fix.with_steps(steps_for_edits(edits, pod, cluster)))
     return PoolFixes(tuple(fixes), limit_hit=allowance.ran_out)
 
 

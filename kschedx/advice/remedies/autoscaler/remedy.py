@@ -12,10 +12,10 @@ tested by simulating the user's whole change with them.
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.placement import AddToleration
 from kschedx.advice.edits.workloads import NEXT_ROLLOUT_NOTE
+from kschedx.advice.fix import Fix
 from kschedx.advice.harm import forbidden_reason
 from kschedx.advice.remedies.autoscaler.pools import (
     karpenter_pool_fixes,
@@ -46,7 +46,7 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
         yield _with_room_to_roll(tested, incident)
     yield from _toleration_for_pool(incident, evidence)
     steps = node_group_steps(evidence, proposals_for(investigation).proposer)
-    yield from map(Candidate.of_manual_step, steps)
+    yield from map(Fix.of_manual_step, steps)
     yield from _raise_reported_maximum(incident, investigation)
 
 
@@ -65,14 +65,14 @@ def _raise_reported_maximum(incident: Incident, investigation: Investigation) ->
         return  # the answer does not mention the autoscaler
     for fix in incident.fixes:
         edit = fix.edits[0]
-        is_enough = fix.complete and len(fix.edits) == 1
+        is_enough = fix.solves_problem and len(fix.edits) == 1
         # Without differences, the new nodes are plain copies of an existing one.
         if is_enough and isinstance(edit, AddNode) and not edit.difference_count:
-            yield Candidate.of_manual_step(higher_maximum_step(edit, evidence))
+            yield Fix.of_manual_step(higher_maximum_step(edit, evidence))
             return
 
 
-def _pool_changes(incident: Incident, evidence: Evidence) -> Iterator[Candidate]:
+def _pool_changes(incident: Incident, evidence: Evidence) -> Iterator[Fix]:
     """Yield the changes of pools, before their outcome for the workload is simulated."""
     if incident.is_tested_with_change:
         return  # `new_nodes` sizes the pools for all pods that the change goes on to create
@@ -84,14 +84,16 @@ def _pool_changes(incident: Incident, evidence: Evidence) -> Iterator[Candidate]
         yield from karpenter_pool_fixes(evidence.pod, cluster, autoscaling.model_for(cluster)).items
 
 
-def _with_room_to_roll(fix: Candidate, incident: Incident) -> Candidate:
+def _with_room_to_roll(fix: Fix, incident: Incident) -> Fix:
     """Raise a pool's limit for one more pod, if the next rollout would otherwise get stuck."""
     larger_edits = tuple(edit.for_more_pods(1) for edit in fix.edits)
     # `next_rollout` is what stops the next rollout, and is None if nothing does.
     if not (fix.outcome and fix.outcome.next_rollout) or larger_edits == fix.edits:
         return fix
-    larger_fix = incident.tested(replace(fix, edits=larger_edits, steps=()))
-    is_better = larger_fix.complete and larger_fix.outcome and not larger_fix.outcome.next_rollout
+    larger_fix = incident.tested(replace(fix, edits=larger_edits).with_steps(()))
+    is_better = (
+        larger_fix.solves_problem and larger_fix.outcome and not larger_fix.outcome.next_rollout
+    )
     return larger_fix.with_rows(NEXT_ROLLOUT_NOTE) if is_better else fix
 
 
@@ -100,19 +102,19 @@ def _toleration_for_pool(incident: Incident, evidence: Evidence) -> Iterator[Pro
     if evidence.scale_up is None or not (evidence.autoscaler or incident.is_foreseen):
         return
     for fix in incident.fixes:
-        is_correction = fix.complete and fix.edits[0].corrects_misspelling
+        is_correction = fix.solves_problem and fix.edits[0].corrects_misspelling
         if not fix.harm and (is_correction or fix.codes == (AddToleration.code,)):
             return  # an earlier fix already corrects a typo, or adds a toleration
 
     tolerations = pool_tolerations(evidence.scale_up.forecast, evidence.cluster)
     edits = next(filter(incident.review.allows, tolerations), None)
     if edits and not forbidden_reason(edits, evidence.pod, evidence.cluster):
-        fix = incident.tested(Candidate(edits, repairs_cause=True))
-        if fix.complete:
+        fix = incident.tested(Fix(edits, repairs_cause=True))
+        if fix.solves_problem:
             yield fix
 
 
-def adapt_to_autoscaler(fix: Candidate, scale_up: ScaleUpReport | None) -> Candidate:
+def adapt_to_autoscaler(fix: Fix, scale_up: ScaleUpReport | None) -> Fix:
     """Adapt a fix that adds nodes to the autoscaler that may manage their pool.
 
     If the autoscaler would not add the nodes by itself, the fix raises the pool's minimum. If an

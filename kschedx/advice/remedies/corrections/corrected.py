@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
 
-from kschedx.advice.candidate import Candidate
+from kschedx.advice.fix import Fix
 from kschedx.base.record import Record
 from kschedx.changes.verdicts.blamed_part import BlamedPart
 from kschedx.changes.verdicts.risk import Issue
@@ -19,7 +19,6 @@ from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 
 if TYPE_CHECKING:
     from kschedx.advice.remedies.corrections.change_parts import ChangePart
-    from kschedx.advice.remedies.corrections.wording import TriedCorrection
 
 
 class CorrectionResult(Record):
@@ -27,9 +26,9 @@ class CorrectionResult(Record):
 
     blamed: tuple[BlamedPart, ...] = ()
     """The parts to blame, as reports show them."""
-    mistake_fixes: tuple[Candidate, ...] = ()
+    mistake_fixes: tuple[Fix, ...] = ()
     """The fixes that correct a mistake. They come before all other fixes."""
-    take_back: Callable[[], Sequence[Candidate]] | None = None
+    take_back: Callable[[], Sequence[Fix]] | None = None
     """A function that tests leaving out the blamed parts, if they are no mistakes; else None.
 
     It returns the fix if that works. The test is put off because it simulates the whole change
@@ -39,9 +38,6 @@ class CorrectionResult(Record):
     """Whether the blamed parts are not in workloads, and get another command stuck."""
     parts: tuple[ChangePart, ...] = ()
     """The parts that the first fix changes, in all objects."""
-    tried: Sequence[TriedCorrection] = ()
-    """The simulations of the corrections that removed the issue."""
-
     corrects_typo: bool = False
     """Whether the first fix writes what the author meant, instead of taking a part back."""
     is_cut_short: bool = False

@@ -4,13 +4,13 @@ For example, a Deployment's selector is immutable. Leaving it as it is avoids re
 Deployment.
 """
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.manual import ManualStep
+from kschedx.advice.fix import Fix
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.diagnosis.rows.row import Row
 
 
-def keep_old_value(*notes: Row) -> Candidate:
+def keep_old_value(*notes: Row) -> Fix:
     """Return the fix that takes a refused change back. `notes` are printed below it."""
     step = ManualStep(
         "Keep the old value",
@@ -19,4 +19,4 @@ def keep_old_value(*notes: Row) -> Candidate:
         remedy=RemedyKind.ROLLBACK,
         repairs_cause=True,
     )
-    return Candidate.of_manual_step(step)
+    return Fix.of_manual_step(step)

@@ -7,11 +7,12 @@ Keeping the field's old value may be offered as well.
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import Step
 from kschedx.advice.edits.manual import APPLY_MANIFESTS_STEP, ManualStep
+from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.corrections.old_value import keep_old_value
 from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.advice.trial import Proof
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
@@ -24,16 +25,14 @@ from kschedx.replay.simulate.control_plane import ControlPlane
 
 def refusals_with_fixes(
     plan: ApplyPlan, control_plane: ControlPlane | None
-) -> Iterator[tuple[ObjectName, InvalidField, Candidate | None]]:
+) -> Iterator[tuple[ObjectName, InvalidField, Fix | None]]:
     """Yield each field that is certainly refused, with its object and its fix, if it has one."""
     workaround_by_object = workarounds_in(plan, control_plane)
     for name, refused in refused_fields(plan):
         yield name, refused, fix_for_refused_field(refused, workaround_by_object.get(name))
 
 
-def workarounds_in(
-    plan: ApplyPlan, control_plane: ControlPlane | None
-) -> Mapping[ObjectName, Candidate]:
+def workarounds_in(plan: ApplyPlan, control_plane: ControlPlane | None) -> Mapping[ObjectName, Fix]:
     """Return a simulated workaround for each refused workload; none without a control plane."""
     if control_plane is None or not any(target.refused for target in plan.targets):
         return {}
@@ -42,7 +41,7 @@ def workarounds_in(
     return workarounds(plan, control_plane)
 
 
-def fix_for_refused_field(refused: InvalidField, workaround: Candidate | None) -> Candidate | None:
+def fix_for_refused_field(refused: InvalidField, workaround: Fix | None) -> Fix | None:
     """Return the fix for a refused field; None if no advice is known.
 
     That is the `workaround` for the field's object if it applies to this field, or else a manual
@@ -51,7 +50,7 @@ def fix_for_refused_field(refused: InvalidField, workaround: Candidate | None) -
     return workaround if workaround and refused.has_workaround else _manual_fix(refused)
 
 
-def _manual_fix(refused: InvalidField) -> Candidate | None:
+def _manual_fix(refused: InvalidField) -> Fix | None:
     """Return the advice that comes with the refusal as a fix; None if it has none."""
     advice = refused.remedy
     if advice is None:
@@ -65,12 +64,12 @@ def _manual_fix(refused: InvalidField) -> Candidate | None:
         remedy=RemedyKind.CORRECT_VALUE,
     )
     drawbacks = (advice.harm,) if advice.harm else ()
-    fix = replace(Candidate.of_manual_step(step), drawbacks=drawbacks)
+    fix = Fix.of_manual_step(step).with_price(drawbacks=drawbacks)
     # After the advised command, the user still has to apply the manifests.
-    return replace(fix, steps=(*fix.steps, APPLY_MANIFESTS_STEP)) if fix.commands else fix
+    return fix.with_steps((*fix.steps, APPLY_MANIFESTS_STEP)) if fix.commands else fix
 
 
-def with_keep_old_value(refused: InvalidField, fix: Candidate | None) -> tuple[Candidate, ...]:
+def with_keep_old_value(refused: InvalidField, fix: Fix | None) -> tuple[Fix, ...]:
     """Return `fix`, if any, and then the fix that keeps the old value, if that is another way."""
     fixes = [fix] if fix else []
     if may_keep_old_value(refused, fix):
@@ -78,7 +77,7 @@ def with_keep_old_value(refused: InvalidField, fix: Candidate | None) -> tuple[C
     return tuple(fixes)
 
 
-def may_keep_old_value(refused: InvalidField, fix: Candidate | None) -> bool:
+def may_keep_old_value(refused: InvalidField, fix: Fix | None) -> bool:
     """Return whether keeping the old value avoids the refusal, and `fix` is another way."""
     is_offered = fix is not None and fix.remedy_kind is RemedyKind.ROLLBACK
     old_value_works = refused.needs_recreation or bool(
@@ -88,15 +87,17 @@ def may_keep_old_value(refused: InvalidField, fix: Candidate | None) -> bool:
 
 
 def combine_workarounds(
-    workarounds: Sequence[Candidate], names: Sequence[ObjectName], *, is_whole: bool
-) -> Candidate:
+    workarounds: Sequence[Fix], names: Sequence[ObjectName], *, is_whole: bool
+) -> Fix:
     """Combine the workarounds for the objects `names`, which were simulated together, in one fix.
 
     `is_whole` is False if yet another object is still refused.
     """
     first = workarounds[0]
+    if not is_whole:
+        first = first.in_doubt().with_trial(still_at_risk=1)
     if len(workarounds) == 1:
-        return replace(first, may_fall_short=not is_whole)
+        return first
 
     # The manifests are applied only once, so all the steps that precede an apply come first.
     before_apply: list[Step] = []
@@ -116,14 +117,19 @@ def combine_workarounds(
         action = f"{actions[0]}, for {objects}"
     else:
         action = f"Prepare {objects} with these commands, and then apply"
-    assert first.manual_step is not None
-    return replace(
+    step = first.manual_step
+    assert step is not None
+    if not all(fix.solves_problem for fix in workarounds):
+        # The first outcome would speak for all objects.
+        is_simulated = all(fix.is_simulated for fix in workarounds)
+        first = first.with_trial(
+            outcome=None, proof=Proof.UNCERTAIN if is_simulated else Proof.UNTESTED
+        )
+    drawbacks = (text for fix in workarounds for text in fix.trial.price.drawbacks)
+    joint = replace(
         first,
-        edits=(replace(first.manual_step, action=action),),
-        steps=(*before_apply, APPLY_MANIFESTS_STEP, *after_apply),
-        replayed=all(fix.replayed for fix in workarounds),
-        outcome=first.outcome if all(fix.complete for fix in workarounds) else None,
-        may_fall_short=not is_whole,
-        drawbacks=tuple(dict.fromkeys(text for fix in workarounds for text in fix.drawbacks)),
+        edits=(replace(step, action=action),),
         notes=tuple(dict.fromkeys(row for fix in workarounds for row in fix.notes)),
     )
+    joint = joint.with_steps((*before_apply, APPLY_MANIFESTS_STEP, *after_apply))
+    return joint.with_price(drawbacks=tuple(dict.fromkeys(drawbacks)))

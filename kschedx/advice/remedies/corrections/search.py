@@ -15,8 +15,8 @@ from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.rollback import CorrectChange, KeepObject, TakeBack
+from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.corrections.at_fault import RETENTION_POLICY
 from kschedx.advice.remedies.corrections.blame import (
     LASTING_RISKS,
@@ -87,7 +87,7 @@ def corrections_for(
         # The work limit may end this block at any time. `result` then has the last finished step.
         for result in search.results(only_mistakes=only_mistakes):  # noqa: B007
             continue
-    return replace(result, tried=search.tried, is_cut_short=allowance.ran_out)
+    return replace(result, is_cut_short=allowance.ran_out)
 
 
 class _Search(Record):
@@ -192,7 +192,7 @@ class _Search(Record):
         parts = self.blame.change.with_mounts(self._with_same_changes(parts))
         return [ReplacedPart(part, part.undoing_corrections()) for part in parts]
 
-    def _test_leaving_out(self, parts: Sequence[ChangePart]) -> list[Candidate]:
+    def _test_leaving_out(self, parts: Sequence[ChangePart]) -> list[Fix]:
         """Return the fix that gives up deliberate parts of the change; empty if that fails."""
         with Allowance(SearchKind.BLAME):
             if tested := self._tested(self._earlier_values(parts), TakeBack):

@@ -8,15 +8,16 @@ line of the answer, such as Cause or Harm. A row with `is_detail` is shown only 
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
-from kschedx.advice.candidate import Candidate
+from kschedx.advice.delivery import Delivery
 from kschedx.advice.edits.edit import Step
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.rollback import CorrectChange
-from kschedx.advice.fix import Fix
+from kschedx.advice.fix import Fix, FixContext
 from kschedx.advice.kubectl.diffs import Diff, diff_of
 from kschedx.advice.remedies.corrections.blame import CorrectableChange
 from kschedx.advice.remedies.corrections.change_parts import ChangePart
 from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.advice.trial import Price, Proof, Trial
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.similar import likely_intended_name
 from kschedx.base.words import capitalized, format_count, inflect, join_few_names, noun_and_names
@@ -173,7 +174,7 @@ def _objects_in_words(blamed: Sequence[BlamedPart]) -> str:
     return format_count(len(blamed), kind if can_name_kind else "object")
 
 
-class TriedCorrection(Record, dict=True):
+class TriedCorrection(FixContext):
     """Replacements of parts of the change, with which an assessment no longer has an issue."""
 
     kind: type[CorrectChange]
@@ -187,32 +188,34 @@ class TriedCorrection(Record, dict=True):
     """The assessment of the change with the replacements."""
 
     @cached_property
-    def candidate(self) -> Candidate:
+    def candidate(self) -> Fix:
         """The fix, with one step for each object that it corrects."""
         edit = self.kind(_describe_replacements(self.replacements), _corrections(self.replacements))
         steps = tuple(_step_for_object(replacements, edit) for replacements in self._by_object())
         drawbacks = dict.fromkeys(filter(None, (each.drawback for each in self.replacements)))
         outcome = rollout_outcome(self.issue, self.after)
-        return Candidate((edit,), steps=steps, outcome=outcome, drawbacks=tuple(drawbacks))
+        diffs = tuple(filter(None, map(_diff_for_object, self._by_object())))
+        rows = tuple(replace(diff.row, is_detail=index > 0) for index, diff in enumerate(diffs))
+        trial = Trial(price=Price(drawbacks=tuple(drawbacks)))
+        if outcome:
+            trial = replace(trial, proof=Proof.of(outcome), outcome=outcome)
+        return Fix((edit,), Delivery(steps, diffs, rows=rows), trial, self)
 
     @property
     def adds_risk(self) -> bool:
         return bool(added_risks(self.before.assessment, self.after.assessment))
 
-    def writes_same_as(self, other: Candidate) -> bool:
+    def writes_same_as(self, other: Fix) -> bool:
         """Return whether another candidate makes all of these corrections."""
         edit = other.edits[0]
         if not isinstance(edit, CorrectChange):
             return False
         return all(correction in edit.corrections for correction in _corrections(self.replacements))
 
-    def describe_fix(self, candidate: Candidate) -> Fix:
-        """Return this correction's `candidate` as a finished fix, with action, diffs and result."""
-        diffs = tuple(filter(None, map(_diff_for_object, self._by_object())))
-        rows = [replace(diff.row, is_detail=index > 0) for index, diff in enumerate(diffs)]
-        rows += (Row(Label.HARM, drawback) for drawback in self.candidate.drawbacks)
-        fix = Fix.of(candidate).with_description(capitalized(candidate.message), rows)
-        return with_result_rows(replace(fix, diffs=diffs), self.issue, self.before, self.after)
+    def describe(self, fix: Fix) -> Fix:
+        harm_rows = (Row(Label.HARM, drawback) for drawback in fix.trial.price.drawbacks)
+        fix = fix.with_description(capitalized(fix.message), (*fix.delivery.rows, *harm_rows))
+        return with_result_rows(fix, self.issue, self.before, self.after)
 
     def _by_object(self) -> Iterator[list[ReplacedPart]]:
         """Yield the replacements in each object."""
@@ -372,7 +375,7 @@ def _old_and_new_manifest(replacements: Sequence[ReplacedPart]) -> tuple[Any, An
     )
 
 
-def keep_volumes(parts: Sequence[ChangePart], change: CorrectableChange) -> Iterator[Candidate]:
+def keep_volumes(parts: Sequence[ChangePart], change: CorrectableChange) -> Iterator[Fix]:
     """Yield the fix that keeps the volumes of the claims which these parts delete, if it works."""
     cluster = change.result.before
     retained = []
@@ -402,5 +405,5 @@ def keep_volumes(parts: Sequence[ChangePart], change: CorrectableChange) -> Iter
         result=f"the data stays in {inflect(len(names), 'a released volume', 'released volumes')}",
         remedy=RemedyKind.CORRECT_VALUE,
     )
-    fix = Candidate.of_manual_step(step)
-    yield replace(fix, replayed=True, keeps_purpose=True, drawbacks=(_RETAINED_VOLUME_HARM,))
+    fix = replace(Fix.of_manual_step(step), keeps_purpose=True).with_trial(proof=Proof.SOLVES)
+    yield fix.with_price(drawbacks=(_RETAINED_VOLUME_HARM,))

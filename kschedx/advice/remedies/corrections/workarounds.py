@@ -14,17 +14,20 @@ Upstream: pkg/controller/statefulset/stateful_set_utils.go, storageMatches (v1.3
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from kschedx.advice.candidate import Candidate
+from kschedx.advice.delivery import Delivery
 from kschedx.advice.edits.edit import Wording
 from kschedx.advice.edits.manual import APPLY_MANIFESTS_STEP, WorkAroundRefusal
+from kschedx.advice.fix import Fix, FixContext
 from kschedx.advice.remedies.corrections.old_value import keep_old_value
 from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.advice.trial import Proof
+from kschedx.advice.wording.outcome_rows import recreation_rows
 from kschedx.base.record import Record, replace
 from kschedx.changes.deploy.manifests.plan import ApplyPlan, delete_objects, without_pods_of
 from kschedx.changes.deploy.manifests.simulated import ManifestApply, SimulatedApply
 from kschedx.changes.deploy.target import NEW, Target
 from kschedx.changes.detection.refusals.claim_expansion import plan_claim_expansion
-from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.rows.row import Label, Row, not_simulated_row
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.selectors import SelectorError, parse_label_selector
@@ -45,6 +48,28 @@ from kschedx.replay.simulate.end_state import read_outcome
 from kschedx.replay.simulate.world import World
 
 
+class _BeforeApply(FixContext):
+    """The context of a workaround: commands after which the API server accepts a manifest."""
+
+    wording: Wording | None = None
+    """The cluster in which the workaround was simulated; None if it was not."""
+
+    def describe(self, fix: Fix) -> Fix:
+        step = fix.edits[0]
+        assert isinstance(step, WorkAroundRefusal)
+        outcome = fix.outcome
+        if fix.trial.still_at_risk and (outcome is None or outcome.reaches_goal):
+            note = Row(Label.NOTE, "another is still refused")
+            rows = [not_simulated_row("that object is accepted"), note]
+        elif outcome and self.wording:
+            rows = list(recreation_rows(outcome, self.wording, is_pod=step.is_for_pod))
+        else:
+            doubt = Row(Label.UNSURE, "whether the pods then become Ready")
+            rows = [not_simulated_row("the manifest is accepted"), doubt]
+        rows += (Row(Label.HARM, drawback) for drawback in fix.trial.price.drawbacks)
+        return fix.with_description(step.action, rows)
+
+
 class _Workaround(Record):
     """Commands after which the API server accepts a workload's manifest."""
 
@@ -59,7 +84,7 @@ class _Workaround(Record):
     drawbacks: tuple[str, ...] = ()
     """What the commands cost beyond what the user has asked for."""
 
-    def candidate(self, world: World | None) -> Candidate:
+    def candidate(self, world: World | None) -> Fix:
         """Return the workaround as a fix.
 
         `world` is the end state of its simulation; None if the simulation could not decide.
@@ -72,14 +97,16 @@ class _Workaround(Record):
         # The apply comes last, unless a command then has to delete the orphaned pods.
         apply_index = len(steps) - 1 if self.orphans else len(steps)
         steps.insert(apply_index, APPLY_MANIFESTS_STEP)
-        fix = Candidate((step,), steps=tuple(steps), drawbacks=self.drawbacks, notes=self.rows)
+        fix = Fix((step,), Delivery(tuple(steps)), notes=self.rows)
+        fix = fix.with_price(drawbacks=self.drawbacks)
         if world is None:
-            return replace(fix, replayed=False)
-        context = Wording(world.initial.cluster, self.target.shown_name.namespace, Pod())
-        return replace(fix, context=context).with_outcome(read_outcome(world, self.target.owner))
+            return replace(fix, context=_BeforeApply()).with_trial(proof=Proof.UNTESTED)
+        wording = Wording(world.initial.cluster, self.target.shown_name.namespace, Pod())
+        outcome = read_outcome(world, self.target.owner)
+        return replace(fix, context=_BeforeApply(wording)).with_outcome(outcome)
 
 
-def workarounds(plan: ApplyPlan, control_plane: ControlPlane) -> Mapping[ObjectName, Candidate]:
+def workarounds(plan: ApplyPlan, control_plane: ControlPlane) -> Mapping[ObjectName, Fix]:
     """Return the gentlest workaround that works for each workload with a refused change.
 
     All are simulated together, because they compete for room and may need each other's pods. If
@@ -145,7 +172,7 @@ def _works(workaround: _Workaround, applied: SimulatedApply) -> bool:
     return is_admitted and applied.all_run([workaround.target]) and not evicts_pods
 
 
-def _as_fix(workaround: _Workaround, applied: SimulatedApply) -> Candidate:
+def _as_fix(workaround: _Workaround, applied: SimulatedApply) -> Fix:
     """Return the workaround as a fix, or, if it surely fails, the fix that keeps the old value."""
     workload_and_pods = {
         str(workaround.target.owner),

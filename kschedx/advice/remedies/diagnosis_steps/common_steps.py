@@ -206,7 +206,7 @@ def with_command_of_edit(manual: ManualStep, edit: Edit, evidence: Evidence) -> 
     that no operator or deploy tool reverts it.
     """
     from kschedx.advice.commands.lasting import make_lasting
-    from kschedx.advice.wording.step_rows import step_consequence_rows
+    from kschedx.advice.commands.step_rows import step_consequence_rows
 
     wording = Wording(evidence.cluster, evidence.pod.namespace, evidence.pod)
     lasting = make_lasting(edit.linked_step(evidence.pod, evidence.cluster), wording)

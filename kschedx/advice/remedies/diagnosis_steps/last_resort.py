@@ -8,7 +8,7 @@ events". `Proposer.last_steps` decides what to add for each diagnosis.
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.advice.candidate import Candidate
+from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.diagnosis_steps.proposals import proposals_for
 from kschedx.advice.remedies.diagnosis_steps.remedy import can_reach_cause
 from kschedx.advice.remedies.remedy import Remedy
@@ -26,7 +26,7 @@ def _propose_last_steps(incident: Incident) -> Iterator[Proposal]:
     proposer = proposals_for(investigation).proposer
     for step in proposer.last_steps(investigation.evidence, offered_edits):
         if can_reach_cause(step, incident):
-            yield Candidate.of_manual_step(step)
+            yield Fix.of_manual_step(step)
 
 
 REMEDY: Final = Remedy(revise=_propose_last_steps)

@@ -20,7 +20,6 @@ from kschedx.advice.remedies.diagnosis_steps.common_steps import (
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.nodes.unavailable import (
     DrainHeldUp,
     LeavingNodes,
@@ -28,6 +27,7 @@ from kschedx.diagnosis.explain.diagnoses.nodes.unavailable import (
     StartupTaint,
     UnhealthyNodes,
 )
+from kschedx.diagnosis.explain.diagnoses.waiting import RolloutStuck
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.preemption_rows import name_pods
 from kschedx.diagnosis.explain.leads.actors import Actor, ActorState
@@ -87,7 +87,7 @@ def unhealthy_nodes_steps(diagnosis: UnhealthyNodes, evidence: Evidence) -> Iter
         )
 
 
-def rollout_stuck_steps(_: Diagnosis, evidence: Evidence) -> Iterator[ManualStep]:
+def rollout_stuck_steps(_: RolloutStuck, evidence: Evidence) -> Iterator[ManualStep]:
     """Yield the repair of unhealthy nodes that would take the new pod beside the old ones."""
     unhealthy = UnhealthyNodes.recognize(evidence)
     if unhealthy and not set(unhealthy.nodes).isdisjoint(evidence.what_if.recoverable):

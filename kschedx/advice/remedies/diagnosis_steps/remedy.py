@@ -8,8 +8,8 @@ simulated, such as "Install the driver" if the pod's DeviceClass does not exist.
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.manual import ManualStep
+from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.diagnosis_steps.common_steps import wait_step
 from kschedx.advice.remedies.diagnosis_steps.foreign_rules import foreign_rule_step
 from kschedx.advice.remedies.diagnosis_steps.proposals import proposals_for
@@ -37,10 +37,10 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
         steps.insert(0, step)
 
     for step in dict.fromkeys(steps):
-        candidate = Candidate.of_manual_step(step)
+        candidate = Fix.of_manual_step(step)
         if step.remedy is RemedyKind.WAIT and step == wait_step(evidence):
             # What happens if nobody acts can be simulated, so this step gets an outcome.
-            candidate = replace(candidate, outcome=evidence.waiting_outcome)
+            candidate = candidate.with_trial(outcome=evidence.waiting_outcome)
         yield candidate
 
 

@@ -8,11 +8,13 @@ simulates the steps that are left over, and the card shows them with whatever re
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.advice.candidate import Candidate
+from kschedx.advice.delivery import Delivery
 from kschedx.advice.edits.edit import are_supported
 from kschedx.advice.edits.rollback import UndoRollout
+from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.diagnosis_steps.proposals import proposals_for
 from kschedx.advice.remedies.remedy import Remedy
+from kschedx.advice.trial import Trial
 from kschedx.advice.trials.incident import Incident, Proposal
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.base.record import replace
@@ -24,7 +26,7 @@ from kschedx.model.cluster.names import object_name
 from kschedx.replay.simulate.controllers.templates import pod_from_template
 
 
-def simulated_step(fix: Candidate, pod: Pod, outcomes: OutcomeSimulator) -> Candidate:
+def simulated_step(fix: Fix, pod: Pod, outcomes: OutcomeSimulator) -> Fix:
     """Return a manual step as the fix that makes its edits, with the outcome for `pod`'s workload.
 
     Return `fix` itself if it has no edits, or if they cannot be simulated.
@@ -37,21 +39,21 @@ def simulated_step(fix: Candidate, pod: Pod, outcomes: OutcomeSimulator) -> Cand
     return fix if outcome is None else _as_edits(fix).with_outcome(outcome)
 
 
-def _as_edits(fix: Candidate) -> Candidate:
+def _as_edits(fix: Fix) -> Fix:
     """Return a manual step as its edits, which keep the step's words and its kind."""
     step = fix.manual_step
     assert step is not None
     return replace(
         fix,
         edits=step.edits,
-        steps=(),
-        replayed=True,
+        delivery=Delivery(),
+        trial=Trial(),
         source_step=step,
         stated_kind=step.remedy,
     )
 
 
-def _simulated_for_actor(fix: Candidate, actor: Actor, outcomes: OutcomeSimulator) -> Candidate:
+def _simulated_for_actor(fix: Fix, actor: Actor, outcomes: OutcomeSimulator) -> Fix:
     """Return a step that lets an agent's DaemonSet onto a node, with its simulated result.
 
     What the agent then does for the waiting pod, such as offering a GPU, is outside the simulation.
@@ -66,10 +68,14 @@ def _simulated_for_actor(fix: Candidate, actor: Actor, outcomes: OutcomeSimulato
     name = object_name(daemon_set)
     if actor.node not in outcome.nodes or not outcome.reaches_goal:
         row = result_row(f"this alone is not enough for {name} to run on {actor.node}")
-        return replace(_as_edits(fix), may_fall_short=True).with_rows(row)
-    return replace(_as_edits(fix), may_fall_short=True).with_rows(
-        result_row(f"{name} gets a pod on {join_few_names(outcome.nodes)}"),
-        assumption_row(f"then {actor.need.result}"),
+        return _as_edits(fix).in_doubt().with_rows(row)
+    return (
+        _as_edits(fix)
+        .in_doubt()
+        .with_rows(
+            result_row(f"{name} gets a pod on {join_few_names(outcome.nodes)}"),
+            assumption_row(f"then {actor.need.result}"),
+        )
     )
 
 

@@ -10,10 +10,10 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import Edit, Step
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.workloads import ReduceReplicas
+from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import (
     save_objects_step,
     usual_steps,
@@ -49,7 +49,7 @@ def is_provable_edit(edit: Edit, evidence: Evidence) -> bool:
     )
 
 
-def is_certain(fix: Candidate, evidence: Evidence) -> bool:
+def is_certain(fix: Fix, evidence: Evidence) -> bool:
     """Return whether no unknown field can defeat the fix.
 
     A lone manual step counts as certain, because it promises nothing.
@@ -61,7 +61,7 @@ def is_certain(fix: Candidate, evidence: Evidence) -> bool:
     pod = evidence.pod
     snapshot = evidence.snapshot
     recorded_message = evidence.agreement.recorded
-    if not fix.replayed or any(_patches_unknown_field(step, snapshot) for step in fix.steps):
+    if not fix.is_simulated or any(_patches_unknown_field(step, snapshot) for step in fix.steps):
         return fix.codes == (ManualStep.code,)  # certain only if it is a lone manual step
     missing_fields = describe_missing_fields(pod, snapshot)
     if not missing_fields:
@@ -73,7 +73,7 @@ def is_certain(fix: Candidate, evidence: Evidence) -> bool:
         owner = template_owner(pod, snapshot)
         if owner is None or unknown.REPLICAS in snapshot.unknown_fields_of(owner):
             return False
-        return edit.before == edit.after + (fix.waiting_count or 1)
+        return edit.before == edit.after + (fix.trial.waiting_count or 1)
 
     # Spread rules have options that are not printed. A device claim shows only in the message, as
     # "still not schedulable" comes from the scheduler's plugin for devices.
@@ -86,14 +86,14 @@ def is_certain(fix: Candidate, evidence: Evidence) -> bool:
     lacks_only_affinities = missing_fields in ((AFFINITY,), (OTHER_RULES,))
     return (
         lacks_only_affinities
-        and not (has_other_rules or fix.evicts)
+        and not (has_other_rules or fix.trial.evicts)
         and _PROVABLE_EDITS.issuperset(fix.codes)
         and gives_same_reasons(recorded_message, evidence.attempt.message)
         and _is_proved_by_replicas(fix, evidence)
     )
 
 
-def _is_proved_by_replicas(fix: Candidate, evidence: Evidence) -> bool:
+def _is_proved_by_replicas(fix: Fix, evidence: Evidence) -> bool:
     """Return whether the ReplicaSet's other pods show that no affinity excludes the fix's nodes.
 
     The replicas all have the same rules. So a node that runs a replica meets those rules. And if
@@ -103,7 +103,7 @@ def _is_proved_by_replicas(fix: Candidate, evidence: Evidence) -> bool:
     pod = evidence.attempt.pod
     nodes = evidence.cluster.nodes
     owner = pod.pod.metadata.controller
-    if owner is None or not workload_kind(owner).holds_one_revision or not fix.nodes:
+    if owner is None or not workload_kind(owner).holds_one_revision or not fix.trial.nodes:
         return False
 
     owner_key = f"{pod.pod.namespace}/{owner.name}"
@@ -125,9 +125,9 @@ def _is_proved_by_replicas(fix: Candidate, evidence: Evidence) -> bool:
     for node_name, count in replicas_per_node.items():
         if count > 1:
             safe_keys.update(nodes[node_name].labels)
-    target_nodes = list(fix.nodes)
-    if fix.waiting_count:  # several pods wait, and may be spread over all nodes that fit
-        target_nodes += fix.other_nodes or ()
+    target_nodes = list(fix.trial.nodes)
+    if fix.trial.waiting_count:  # several pods wait, and may be spread over all nodes that fit
+        target_nodes += fix.trial.other_nodes or ()
     return all(
         replicas_per_node[name] and safe_keys and safe_keys.issuperset(nodes[name].labels)
         for name in target_nodes
@@ -143,9 +143,7 @@ def _patches_unknown_field(step: Step, snapshot: Snapshot) -> bool:
     return any(path.startswith(f"{field}.") for path in paths for field in unknown_paths)
 
 
-def steps_for_incomplete_input(
-    fixes: Sequence[Candidate], evidence: Evidence
-) -> Iterator[ManualStep]:
+def steps_for_incomplete_input(fixes: Sequence[Fix], evidence: Evidence) -> Iterator[ManualStep]:
     """Yield the advice to save the complete objects, if unknown fields leave the answer in doubt.
 
     If none of the `fixes` is certain, first yield the untested steps that usually help.

@@ -12,10 +12,10 @@ An operator may write a budget itself; `writer_of` then gives its custom resourc
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.drains import cordon
 from kschedx.advice.edits.edit import Cost
 from kschedx.advice.edits.manual import ManualStep
+from kschedx.advice.fix import Fix
 from kschedx.advice.kubectl import checks
 from kschedx.advice.kubectl.checks import Check
 from kschedx.advice.remedies.diagnosis_steps.own_spec import higher_memory_limit_diff
@@ -53,18 +53,16 @@ from kschedx.replay.simulate.live_pod import LivePod
 _ALLOWS_EVICTION: Final = "the budget allows the eviction"
 
 
-def with_advice_on_budget(
-    simulated: SimulatedMaintenance, fixes: tuple[Candidate, ...]
-) -> list[Candidate]:
+def with_advice_on_budget(simulated: SimulatedMaintenance, fixes: tuple[Fix, ...]) -> list[Fix]:
     """Return the fixes, followed by advice on getting past the budget that blocks the drain."""
     # A Pending pod needs no advice if a tested fix gets past it without giving anything up.
-    has_fix = any(fix.replayed and fix.cost <= Cost.NODE_ADDED for fix in fixes)
+    has_fix = any(fix.is_simulated and fix.cost <= Cost.NODE_ADDED for fix in fixes)
     steps = []
     if best_step := next(_steps_to_satisfy_budget(simulated, has_fix=has_fix), None):
         steps.append(best_step)
     # Nothing shows that an unknown operator ever lifts its budget.
     steps += [replace(step, is_guess=True) for step in unsimulated_operator_steps(simulated)]
-    return [*fixes, *map(Candidate.of_manual_step, steps)]
+    return [*fixes, *map(Fix.of_manual_step, steps)]
 
 
 def _steps_to_satisfy_budget(
@@ -201,9 +199,9 @@ def _deletion_step(live: LivePod) -> ManualStep:
     return step.with_check(_events_check(live))
 
 
-def last_resort_fixes(simulated: SimulatedMaintenance, run: DrainRun) -> tuple[Candidate, ...]:
+def last_resort_fixes(simulated: SimulatedMaintenance, run: DrainRun) -> tuple[Fix, ...]:
     """Return advice on operators' budgets, lost local volumes and a managed service's timeout."""
-    return tuple(map(Candidate.of_manual_step, _last_resort_steps(simulated, run)))
+    return tuple(map(Fix.of_manual_step, _last_resort_steps(simulated, run)))
 
 
 def _steps_for_tied_pod(

@@ -76,7 +76,7 @@ def with_drain_commands(fix: Fix, stuck: SimulatedMaintenance) -> Fix:
     if other_nodes := nodes[len(shown_nodes) :]:
         note = f"repeat the commands for {join_few_names(other_nodes)}"
         fix = fix.with_rows(Row(Label.NOTE, note))
-    return replace(fix, steps=tuple(steps))
+    return fix.with_steps(steps)
 
 
 def _without_drain(fix: Fix) -> Fix:
@@ -84,4 +84,4 @@ def _without_drain(fix: Fix) -> Fix:
 
     The text of the fix still names the options that the drain needs.
     """
-    return replace(fix, steps=tuple(s for s in fix.steps if s.code != AddDrainOptions.code))
+    return fix.with_steps(step for step in fix.steps if step.code != AddDrainOptions.code)

@@ -3,17 +3,18 @@
 One edit is often not enough: with --ignore-daemonsets, say, the drain only gets as far as a
 PodDisruptionBudget. So the search adds an edit for the pod that blocks the drain, simulates the
 drain again, and repeats that until no pod blocks it. The single remedies are in `ways.py`. A
-`Trial` is a set of edits to simulate, and the `Goal` holds the stuck drain and the fixes so far.
-A `plan` describes the drain. If `plan.replacement` is set, the drain is part of a node upgrade.
+`ProposedEdits` is a set of edits to simulate, and the `Goal` holds the stuck drain and the fixes so
+far. A `plan` describes the drain. If `plan.replacement` is set, the drain is part of a node
+upgrade.
 """
 
 from collections.abc import Iterator, Sequence
 from itertools import islice
 from typing import Final, cast
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.edit import Edits
+from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.drains.manual import last_resort_fixes, with_advice_on_budget
 from kschedx.advice.remedies.drains.room import with_node_edits
 from kschedx.advice.remedies.drains.ways import (
@@ -25,7 +26,7 @@ from kschedx.advice.remedies.drains.ways import (
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.goal import Goal
-from kschedx.advice.trials.search import Trial
+from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import Record, field, replace
 from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION, UnevictedPod
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
@@ -67,7 +68,7 @@ PREFERRED_REMEDIES: Final[tuple[DrainRemedy, ...]] = (
 """The remedies whose fixes can rank highest, with a kind before `RemedyKind.STEP_ASIDE`."""
 
 
-def propose_for_stuck_drain(goal: Goal) -> Iterator[Trial]:
+def propose_for_stuck_drain(goal: Goal) -> Iterator[ProposedEdits]:
     """Yield a fix for each remedy that works, and --disable-eviction as the last resort."""
     blockers = goal.blockers
     if blockers is None or not _is_stuck(blockers.stuck):
@@ -94,7 +95,7 @@ def propose_for_stuck_drain(goal: Goal) -> Iterator[Trial]:
         yield from islice(bypass.candidates(), 1)
 
 
-def advice_for_drain(goal: Goal, fixes: Sequence[Candidate]) -> Sequence[Candidate]:
+def advice_for_drain(goal: Goal, fixes: Sequence[Fix]) -> Sequence[Fix]:
     """Return the tested `fixes`, together with the advice that cannot be simulated."""
     if goal.drain is None or (blockers := goal.drain.blockers) is None:
         return fixes
@@ -130,7 +131,7 @@ class _FixBuilder(Record):
     room_cache: dict[object, list[Edits]] = field(default_factory=dict)
     """The results of the searches for new nodes or moves, which all trials share."""
 
-    def candidates(self) -> Iterator[Trial]:
+    def candidates(self) -> Iterator[ProposedEdits]:
         """Yield the trials with which the drain finishes, then shorter versions of the fixes."""
         empty = DrainTrial((), plan=self.stuck.maintenance, preferred=self.remedies[0])
         for remedy in self.remedies:
@@ -142,7 +143,7 @@ class _FixBuilder(Record):
                 for omitted in sorted(identities, key=repr):
                     yield from self._complete(replace(empty, allowed_edits=identities - {omitted}))
 
-    def unbeatable_candidates(self) -> list[Trial]:
+    def unbeatable_candidates(self) -> list[ProposedEdits]:
         """Return the harmless fixes that outrank any fix which the other remedies could give."""
         goal = self.goal
         flawless = []
@@ -150,12 +151,12 @@ class _FixBuilder(Record):
             if goal.kind_of(candidate) >= RemedyKind.STEP_ASIDE:
                 continue  # Lower kinds rank higher, so another remedy could outrank this fix.
             fix = goal.tested(candidate)
-            is_harmless = fix.complete and not (fix.harm or any(fix.losses()))
+            is_harmless = fix.solves_problem and not (fix.harm or any(fix.losses()))
             if is_harmless and goal.simulate(candidate).holds_in_all_orders:
                 flawless.append(candidate)
         return flawless
 
-    def _complete(self, trial: DrainTrial) -> Iterator[Trial]:
+    def _complete(self, trial: DrainTrial) -> Iterator[ProposedEdits]:
         """Add edits until no pod blocks the drain, and yield the result; nothing if that fails."""
         simulated = self.stuck
         # What the budgets need only shows once kubectl has its flags, which takes one round.
@@ -178,7 +179,7 @@ class _FixBuilder(Record):
 
     def _with_another_node(
         self, trial: DrainTrial, simulated: SimulatedMaintenance
-    ) -> Trial | None:
+    ) -> ProposedEdits | None:
         """Return the trial with one more new node, if it leaves pods Pending and that cures it.
 
         The pods of a later edit, such as an extra replica, can take the room that the trial's first
@@ -197,9 +198,9 @@ class _FixBuilder(Record):
         candidate, after = self._simulate(replace(trial, edits=edits, steps=steps, plan=plan))
         return None if _is_stuck(after) or after.left_pending else candidate
 
-    def _simulate(self, trial: DrainTrial) -> tuple[Trial, SimulatedMaintenance]:
+    def _simulate(self, trial: DrainTrial) -> tuple[ProposedEdits, SimulatedMaintenance]:
         """Return the trial in the form that the search takes, and its simulated drain."""
-        candidate = Trial(trial.edits, scenario=trial.plan, steps=trial.steps)
+        candidate = ProposedEdits(trial.edits, scenario=trial.plan, steps=trial.steps)
         simulated = cast("SimulatedMaintenance", self.goal.simulate(candidate).simulated_part)
         # With the edits, an upgrade may get further, and then exceed the service's time limit
         # because of long grace periods. That is no fault of the edits, so let pods stop at once.

@@ -45,7 +45,7 @@ from kschedx.advice.remedies.drains.room import (
     prepare_room_search,
     with_node_edits,
 )
-from kschedx.advice.trials.search import Trial
+from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import Record, replace
 from kschedx.changes.scenarios.drain.kubectl import (
     NEEDED_OPTION,
@@ -78,7 +78,7 @@ from kschedx.replay.simulate.world import World
 _SKIP_WAIT_SECONDS: Final = 60
 
 
-class DrainTrial(Trial, kw_only=True):
+class DrainTrial(ProposedEdits, kw_only=True):
     """A candidate fix for a blocked drain."""
 
     plan: Maintenance

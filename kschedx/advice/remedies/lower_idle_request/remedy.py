@@ -28,13 +28,13 @@ def _revise(incident: Incident) -> Iterator[Proposal]:
     # A fix's `codes` are the kinds of its edits. Without a proviso, such as "if that is enough", a
     # complete fix is no guess, and needs no replacement.
     certain_codes = {
-        fix.codes for fix in incident.fixes if fix.complete and not fix.edits[0].proviso
+        fix.codes for fix in incident.fixes if fix.solves_problem and not fix.edits[0].proviso
     }
     search = UnusedRoom(incident, evidence, evidence.shortage, incident.outcomes)
     for cut in search.candidates():
         if cut.codes in certain_codes:
             continue
-        if cut.replayed:  # it was simulated, and is not merely advice to measure the use
+        if cut.is_simulated:  # it was simulated, and is not merely advice to measure the use
             guesses = [fix for fix in incident.fixes if fix.codes == cut.codes]
             for guess in guesses:
                 incident.withdraw(guess)

@@ -8,12 +8,14 @@ nodes that lack room. A neighbour's cut needs a rollout, so the search simulates
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator
 
-from kschedx.advice.candidate import Candidate, steps_for_edits
+from kschedx.advice.commands.edit_steps import steps_for_edits
+from kschedx.advice.delivery import Delivery
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.edits.manual import reading_step
 from kschedx.advice.edits.other_request import LowerOtherRequest
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.edits.workloads import SetStrategy
+from kschedx.advice.fix import Fix
 from kschedx.advice.harm import forbidden_reason
 from kschedx.advice.kubectl import checks
 from kschedx.advice.remedy_kinds import RemedyKind
@@ -64,7 +66,7 @@ class UnusedRoom(Record):
     outcomes: OutcomeSimulator
     """The simulator for a neighbour's rollout, in the cluster as it is now."""
 
-    def candidates(self) -> Iterator[Candidate]:
+    def candidates(self) -> Iterator[Fix]:
         """Yield the smallest working cut of the pod's own request, and that of one neighbour.
 
         If there is neither, yield the advice to measure a workload whose peak use is unknown.
@@ -130,7 +132,7 @@ class UnusedRoom(Record):
 
     def _is_allowed(self, request: _Oversized) -> bool:
         """Return whether the rules for fixes permit this cut, so that it is worth simulating."""
-        candidate = Candidate(next(self._deepest_cuts(request)))
+        candidate = Fix(next(self._deepest_cuts(request)))
         return self.incident.review.is_worth_simulating(candidate, with_details=False)
 
     def _deepest_cuts(self, request: _Oversized) -> Iterator[Edits]:
@@ -150,7 +152,7 @@ class UnusedRoom(Record):
         if must_add_pod_first and workload.metadata.controller is None:
             yield (_without_surge(edit, workload),)
 
-    def _find_fix(self, request: _Oversized) -> Candidate | None:
+    def _find_fix(self, request: _Oversized) -> Fix | None:
         """Return a fix with the smallest cut of this request that works; None if no cut does."""
         with Allowance(SearchKind.FIXES):  # limits the work that the simulations may cost
             for deepest in self._deepest_cuts(request):
@@ -166,9 +168,9 @@ class UnusedRoom(Record):
                     return self._build_candidate(
                         minimize_amounts(edits, self._frees_whole_pod), request
                     )
-                self.incident.review.reject(Candidate(edits), ONLY_MOVES)
+                self.incident.review.reject(Fix(edits), ONLY_MOVES)
                 return None
-            self.incident.review.reject(Candidate(deepest), DOES_NOT_HELP)
+            self.incident.review.reject(Fix(deepest), DOES_NOT_HELP)
         return None
 
     def _only_moves_a_pod(self, edits: Edits) -> bool:
@@ -240,14 +242,14 @@ class UnusedRoom(Record):
         )
         return rolls_out and self._succeeds_cleanly(edits, self.incident.pod)
 
-    def _build_candidate(self, edits: Edits, request: _Oversized) -> Candidate:
+    def _build_candidate(self, edits: Edits, request: _Oversized) -> Fix:
         """Return the edits as a tested fix, with its commands and its warnings."""
         pod = self.incident.pod
         check = self._peak_use_check(request)
         first, *rest = steps_for_edits(edits, pod, self.incident.cluster)
         # The user should look at the real use before running any command.
         first = replace(first, confirm=check.command, look_for=check.look_for, is_check_first=True)
-        fix = Candidate(edits, steps=(first, *rest), notes=tuple(self._evidence_rows(request)))
+        fix = Fix(edits, Delivery((first, *rest)), notes=tuple(self._evidence_rows(request)))
         fix = self.incident.tested(fix)
         if self._is_own(request):
             return fix
@@ -258,7 +260,7 @@ class UnusedRoom(Record):
         # A dip is a temporary drop in the neighbour's number of Ready pods.
         rollout = self._outcome(*self._as_changed_workload(edits))
         if rollout and (dip := Dip.of(rollout, Naming(self.incident.cluster, pod.namespace))):
-            return replace(fix, dips=(dip,)).with_rows(dip.row)
+            return fix.with_price(dips=(dip,)).with_rows(dip.row)
         name = self.evidence.workload_of(request.pod)
         return fix.with_rows(Row(Label.HARM, f"replaces the pods of {name} in a rollout"))
 
@@ -274,7 +276,7 @@ class UnusedRoom(Record):
             return False
         return self._is_enough((_without_surge(milder[-1], workload),))
 
-    def _measure_peak_advice(self, request: _Oversized) -> Candidate:
+    def _measure_peak_advice(self, request: _Oversized) -> Fix:
         """Return the advice to measure a workload's peak use, as one sample is not proof enough."""
         resource = request.cut.resource
         check = self._peak_use_check(request)
@@ -290,7 +292,7 @@ class UnusedRoom(Record):
             look_for=check.look_for,
         )
         kind = request.cut.remedy if self._is_own(request) else RemedyKind.STOP_OTHER
-        return Candidate.of_manual_step(replace(step, remedy=kind))
+        return Fix.of_manual_step(replace(step, remedy=kind))
 
     def _peak_use_check(self, request: _Oversized) -> checks.Check:
         return checks.peak_use(request.pod, request.cut.resource, self.evidence.snapshot)
@@ -320,14 +322,14 @@ class UnusedRoom(Record):
             yield Row(Label.UNSURE, text)
 
 
-def _least_disruptive(fixes: Iterable[Candidate]) -> Candidate | None:
+def _least_disruptive(fixes: Iterable[Fix]) -> Fix | None:
     """Return the first fix whose rollout keeps all pods Ready; None if there are no fixes.
 
     Otherwise return the fix that takes the fewest workloads down completely.
     """
     with_dips = []
     for fix in fixes:
-        if not fix.dips:
+        if not fix.trial.price.dips:
             return fix
         with_dips.append(fix)
     return min(with_dips, key=lambda fix: fix.losses().down, default=None)

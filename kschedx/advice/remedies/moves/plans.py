@@ -9,13 +9,14 @@ from collections.abc import Callable, Container, Iterator, Sequence
 from itertools import islice
 from typing import Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.edit import Edits, apply_all
 from kschedx.advice.edits.whole_resizes import with_whole_resizes
-from kschedx.advice.fix import MoveOutcome
+from kschedx.advice.fix import Fix
+from kschedx.advice.fixes import MoveOutcome
 from kschedx.advice.remedies.moves.search import MovePlan, MoveSearch
 from kschedx.advice.remedies.new_nodes.models import node_like
+from kschedx.advice.trial import Trial
 from kschedx.advice.trials.culprit import blamed_pods
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.review import Review
@@ -52,8 +53,8 @@ class MoveSolver(Record):
     """Returns False for a running pod that the caller wants to stay where it is."""
 
     def find_fixes(
-        self, known: Sequence[Candidate], outcomes: OutcomeSimulator | None, review: Review
-    ) -> list[Candidate]:
+        self, known: Sequence[Fix], outcomes: OutcomeSimulator | None, review: Review
+    ) -> list[Fix]:
         """Return a list with the best fix, or an empty list. Set `review.move_outcome` as well.
 
         A fix that moves only the pods which are to blame for the problem is preferred. `known` are
@@ -70,7 +71,7 @@ class MoveSolver(Record):
 
     def _find_best_fix(
         self, outcomes: OutcomeSimulator | None, *, has_node_fix: bool
-    ) -> tuple[Candidate | None, MoveOutcome | None]:
+    ) -> tuple[Fix | None, MoveOutcome | None]:
         """Return the best fix or None, and how the search has ended or None if none has run.
 
         `has_node_fix` says whether another fix already solves the problem by adding nodes.
@@ -90,7 +91,7 @@ class MoveSolver(Record):
             first_outcome = first_outcome or plan.outcome
             if not plan.moves:
                 continue
-            fix = Candidate((*new_nodes, *plan.moves), nodes=plan.nodes[:1])
+            fix = Fix((*new_nodes, *plan.moves), trial=Trial(nodes=plan.nodes[:1]))
             if outcomes:
                 fix = outcomes.tested(fix, pods[0].pod)
             stop = fix.outcome.stop if fix.outcome else None

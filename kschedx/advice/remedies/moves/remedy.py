@@ -11,8 +11,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.moves import MovePod
+from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.diagnosis_steps.common_steps import wait_step
 from kschedx.advice.remedies.node_search.remedy import can_search_edits, is_fix_needless
 from kschedx.advice.remedies.node_search.search import waiting_siblings
@@ -21,7 +21,7 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.incident import Incident, Proposal
 from kschedx.advice.trials.places import would_be_shown
-from kschedx.advice.trials.search import Trial
+from kschedx.advice.trials.search import ProposedEdits
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.replay.simulate.initial_state import SIMULATED_UID_PREFIX
 
@@ -59,7 +59,7 @@ def _is_real(pod: PodView) -> bool:
     return not pod.pod.metadata.uid.startswith(SIMULATED_UID_PREFIX)
 
 
-def propose_moves_before_change(goal: Goal) -> Iterator[Trial]:
+def propose_moves_before_change(goal: Goal) -> Iterator[ProposedEdits]:
     """Yield a trial of harmless moves to make before the user's change, so that its pods fit.
 
     The trial has no edits if no such moves are found.
@@ -69,10 +69,10 @@ def propose_moves_before_change(goal: Goal) -> Iterator[Trial]:
     )
 
     if would_be_shown(RemedyKind.MOVE_POD, goal.working_fixes) and (room := room_search_for(goal)):
-        yield Trial(room.find_moves(at_any_price=False), is_exact=True)
+        yield ProposedEdits(room.find_moves(at_any_price=False), is_exact=True)
 
 
-def has_chain_of_moves(candidate: Candidate, _: ProblemFacts) -> bool:
+def has_chain_of_moves(candidate: Fix, _: ProblemFacts) -> bool:
     """Return whether the fix moves a pod only to make room for another pod that it moves."""
     moves = [edit for edit in candidate.edits if isinstance(edit, MovePod)]
     source_nodes = {move.node for move in moves}

@@ -15,7 +15,7 @@ from typing import Final
 
 from kschedx.advice.edits.move_price import MovePrice
 from kschedx.advice.edits.moves import MovePod
-from kschedx.advice.fix import MoveOutcome
+from kschedx.advice.fixes import MoveOutcome
 from kschedx.advice.remedies.moves.movable import MovablePods
 from kschedx.advice.remedies.moves.removals import (
     Pods,

@@ -10,10 +10,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.deletions import RecreatePods
 from kschedx.advice.edits.edit import Edits
+from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.new_nodes.manual import larger_machine_steps
 from kschedx.advice.remedies.new_nodes.models import nodes_for_pod
 from kschedx.advice.remedies.remedy import RISKS_OF_MISSING_PODS, Remedy
@@ -22,7 +22,7 @@ from kschedx.advice.trials.culprit import blamed_pods
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.incident import Incident, Proposal
 from kschedx.advice.trials.places import would_be_shown
-from kschedx.advice.trials.search import Trial
+from kschedx.advice.trials.search import ProposedEdits
 from kschedx.model.cluster.ownership import workload_kind
 from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.cluster.views import ClusterView
@@ -42,7 +42,7 @@ def _propose_nodes(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
 def _propose_larger_machine(incident: Incident) -> Iterator[Proposal]:
     """Yield the advice to enlarge the machine, if the whole cluster runs on one computer."""
     if evidence := incident.evidence:
-        yield from map(Candidate.of_manual_step, larger_machine_steps(evidence))
+        yield from map(Fix.of_manual_step, larger_machine_steps(evidence))
 
 
 def _extend_to_whole_rollout(incident: Incident) -> Iterator[Proposal]:
@@ -60,7 +60,7 @@ def _extend_to_whole_rollout(incident: Incident) -> Iterator[Proposal]:
     yield from nodes_for_whole_rollout(node_fixes[0], incident, outcomes)
 
 
-def propose_nodes_before_change(goal: Goal) -> Iterator[Trial]:
+def propose_nodes_before_change(goal: Goal) -> Iterator[ProposedEdits]:
     """Yield a trial that adds nodes before the user's change, so that no pod stays Pending.
 
     The nodes are for all workloads that lose pods or, if that fails, only for the goal's workload.
@@ -76,19 +76,19 @@ def propose_nodes_before_change(goal: Goal) -> Iterator[Trial]:
     # For a DaemonSet, a new node would only mean one more pod.
     new_nodes_can_help = not workload_kind(goal.owner.kind).one_per_node
     # If it is enough to delete a pod of an old revision, a new node would only start that revision.
-    if any(fix.complete and fix.codes == (RecreatePods.code,) for fix in goal.working_fixes):
+    if any(fix.solves_problem and fix.codes == (RecreatePods.code,) for fix in goal.working_fixes):
         new_nodes_can_help = False
     if new_nodes_can_help and would_be_shown(RemedyKind.GROW_POOL, goal.working_fixes):
         edits = search.find()
         if not edits and (narrower_search := room_search_for(goal, for_others_too=False)):
             edits = narrower_search.find()
-        yield Trial(edits, is_exact=True)
+        yield ProposedEdits(edits, is_exact=True)
     # The caller has tested the trial above by now, and has put it in `goal.working` if it works.
     if not goal.working_fixes and goal.rollout is not None:
-        yield Trial(search.find_moves(at_any_price=True), is_exact=True)
+        yield ProposedEdits(search.find_moves(at_any_price=True), is_exact=True)
 
 
-def buys_machine_for_surge(candidate: Candidate, problem: ProblemFacts) -> bool:
+def buys_machine_for_surge(candidate: Fix, problem: ProblemFacts) -> bool:
     """Return whether the fix adds a node for a rollout that its own host port or volume blocks.
 
     That counts only if another rollout strategy works, and no other workload is to blame.
@@ -98,7 +98,8 @@ def buys_machine_for_surge(candidate: Candidate, problem: ProblemFacts) -> bool:
         return False
     rejections = evidence.remaining_groups
     has_strategy_fix = any(
-        other.complete and other.remedy_kind is RemedyKind.STRATEGY for other in problem.others
+        other.solves_problem and other.remedy_kind is RemedyKind.STRATEGY
+        for other in problem.others
     )
     return (
         has_strategy_fix

@@ -13,7 +13,7 @@ from kschedx.advice.edits.edit import Edits
 from kschedx.advice.remedies.new_nodes.more_room import RoomSearch, SimulationEnding
 from kschedx.advice.trials.goal import Goal, SimulatedTrial
 from kschedx.advice.trials.risk_of_change import changed_nodes
-from kschedx.advice.trials.search import Trial
+from kschedx.advice.trials.search import ProposedEdits
 from kschedx.changes.detection.runs import drain_in
 from kschedx.changes.scenarios.pending_pod import pending_summary
 from kschedx.diagnosis.explain.evidence import Evidence
@@ -51,7 +51,7 @@ def _build_search(goal: Goal, owners: Sequence[Owner]) -> RoomSearch:
     other_owners = owners[1:]
 
     def simulate(edits: Edits) -> SimulationEnding:
-        tried = goal.simulate(Trial(edits))
+        tried = goal.simulate(ProposedEdits(edits))
         stuck_rollout = tried.first_failing.rollout
         # The thieves are the pods that took the room which the rollout's old pods had freed.
         thieves = stuck_rollout.run.thieves if stuck_rollout else ()

@@ -9,9 +9,9 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.edit import Edits
+from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.new_nodes.more_room import RoomSearch, SimulationEnding
 from kschedx.advice.trials.incident import Incident
 from kschedx.advice.trials.outcomes import OutcomeSimulator
@@ -24,8 +24,8 @@ _MAX_NEW_NODES: Final = 30
 
 
 def nodes_for_whole_rollout(
-    partial_fix: Candidate, incident: Incident, outcomes: OutcomeSimulator
-) -> Iterator[Candidate]:
+    partial_fix: Fix, incident: Incident, outcomes: OutcomeSimulator
+) -> Iterator[Fix]:
     """Yield a fix with enough nodes in place of `partial_fix`, whose new nodes are too few."""
     pod = incident.pod
     is_out_of_work = extra_work_limit()
@@ -55,7 +55,7 @@ def nodes_for_whole_rollout(
     if is_out_of_work():
         return  # the numbers may be higher than needed
     if edits and all(isinstance(edit, AddNode) for edit in edits):
-        fix = incident.tested(replace(partial_fix, edits=edits, nodes=()))
-        if fix.complete:
+        fix = incident.tested(replace(partial_fix, edits=edits).with_trial(nodes=()))
+        if fix.solves_problem:
             incident.withdraw(partial_fix)
             yield fix

@@ -10,17 +10,17 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.corrections import CorrectValue
 from kschedx.advice.edits.edit import Edits, apply_all
 from kschedx.advice.edits.rollback import UndoRollout
+from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.autoscaler.pools import has_pool_fix, pool_fixes
 from kschedx.advice.remedies.diagnosis_steps.proposals import proposals_for
 from kschedx.advice.remedies.node_search.edit_sets import is_fixable
 from kschedx.advice.remedies.node_search.search import Hints, solve_pod
 from kschedx.advice.remedies.remedy import Remedy
+from kschedx.advice.trial import Trial
 from kschedx.advice.trials.incident import Incident, Proposal
-from kschedx.base.record import replace
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.mutations.new_pod import replacement_of
 from kschedx.replay.autoscalers.scale_up import Obstacle
@@ -66,9 +66,10 @@ def hints_for(incident: Incident, investigation: Investigation) -> Hints:
     proposals = proposals_for(investigation)
     cloud_fails = evidence.scale_up is not None and evidence.scale_up.obstacle in _CANNOT_GROW
     has_repair = any(step.repairs_cause and step.changes for step in proposals.manual_steps)
-    codes_of_complete_fixes = {fix.codes for fix in incident.fixes if fix.complete}
+    codes_of_complete_fixes = {fix.codes for fix in incident.fixes if fix.solves_problem}
     has_simulated_fix = any(
-        fix.complete and not fix.harm and incident.review.would_show(fix) for fix in incident.fixes
+        fix.solves_problem and not fix.harm and incident.review.would_show(fix)
+        for fix in incident.fixes
     )
 
     def allows(edits: Edits) -> bool:
@@ -114,7 +115,7 @@ def _can_be_simulated(edits: Edits, pod: Pod) -> bool:
     )
 
 
-def _test_for_placed_pod(edits: Edits, incident: Incident) -> Candidate:
+def _test_for_placed_pod(edits: Edits, incident: Incident) -> Fix:
     """Test edits for a pod that has a node already, by scheduling the pod that would replace it."""
     pod = incident.pod
     cluster = incident.cluster
@@ -130,14 +131,14 @@ def _test_for_placed_pod(edits: Edits, incident: Incident) -> Candidate:
         feasible = tuple(name for name in feasible if name == named_node)
         winners = feasible
 
-    fix = Candidate(edits, nodes=winners, repairs_cause=True)
+    fix = Fix(edits, trial=Trial(nodes=winners), repairs_cause=True)
     fix = fix.with_other_nodes(feasible, new_pod, new_cluster)
     tested = incident.tested(fix)
     stop = tested.outcome and tested.outcome.stop
     # The simulation does not see every field, such as the name of a Secret. So if this pod stays
     # unready in it, that does not prove the fix wrong.
     stays_unready = stop and (stop.code, stop.pod) == (StopCode.NOT_READY, pod.key)
-    return replace(fix, may_fall_short=True) if stays_unready else tested
+    return fix.in_doubt() if stays_unready else tested
 
 
 REMEDY: Final = Remedy(propose=_propose)

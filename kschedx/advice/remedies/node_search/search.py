@@ -14,7 +14,6 @@ from contextlib import nullcontext
 from itertools import islice
 from typing import Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.claims import MovePodsWithoutClaims
 from kschedx.advice.edits.corrections import CorrectNodeLabel, CorrectTaint, CorrectValue
@@ -25,7 +24,8 @@ from kschedx.advice.edits.placement import AddToleration
 from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.edits.whole_resizes import with_whole_resizes
 from kschedx.advice.edits.workloads import ReduceReplicas, SetStrategy
-from kschedx.advice.fix import Fixes
+from kschedx.advice.fix import Fix
+from kschedx.advice.fixes import Fixes
 from kschedx.advice.harm import forbidden_reason, is_deep_cut
 from kschedx.advice.remedies.new_nodes.counts import find_competitors, plan_nodes
 from kschedx.advice.remedies.new_nodes.models import node_copy_edits
@@ -37,10 +37,11 @@ from kschedx.advice.remedies.node_search.edit_sets import (
 from kschedx.advice.remedies.node_search.usable_nodes import UsableNodes
 from kschedx.advice.remedies.raise_priority import raises_priority_without_reason
 from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.advice.trial import Price, Proof, Trial
 from kschedx.advice.trials.fix_rule import DEEP_CUT, DESTROYS, LEFT_TO_MOVES, TOO_COSTLY, FixRule
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.review import Review
-from kschedx.advice.trials.search import SearchLimits, Solver, Trial, search
+from kschedx.advice.trials.search import ProposedEdits, SearchLimits, Solver, search
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import join_names
 from kschedx.base.work import less_extra_work, separate_work_limit
@@ -106,7 +107,7 @@ class Hints(Record):
 
 def solve_pod(
     attempt: Attempt, cluster: ClusterView, scheduler: Scheduler, hints: Hints, review: Review
-) -> list[Candidate]:
+) -> list[Fix]:
     """Return the fixes for the pod that `attempt` has failed to place, each with its outcome.
 
     `review` has the rules that a fix must pass, and records why the other sets of edits have lost.
@@ -117,7 +118,7 @@ def solve_pod(
     )
     fixes = search(solver, limits, review)
     card_fixes = [fix for fix in fixes if not fix.harm and review.would_show(fix)]
-    if not (hints.is_solved or any(fix.complete for fix in card_fixes)):
+    if not (hints.is_solved or any(fix.solves_problem for fix in card_fixes)):
         # Without a complete fix, the card may show partial ones, so all their harm must be known.
         fixes = list(map(solver.with_all_harm, fixes))
     return fixes
@@ -128,8 +129,8 @@ def solve_pod_further(
     scheduler: Scheduler,
     hints: Hints,
     review: Review,
-    known: Sequence[Candidate],
-) -> list[Candidate]:
+    known: Sequence[Fix],
+) -> list[Fix]:
     """Return fixes beyond the `known` ones, also in pools that the pod is not meant for."""
     hints = replace(hints, may_use_any_pool=True)
     solver = _PodSolver(evidence.attempt, evidence.cluster, scheduler, hints, review)
@@ -147,8 +148,8 @@ def find_manual_deletion(fixes: Fixes, attempt: Attempt, cluster: ClusterView) -
         keys = tuple(key for edit in deletions for key in edit.pods)
         victims = map(cluster.find, keys)
         outranks_all = all(victim is not None and victim.priority < priority for victim in victims)
-        if fix.nodes and len(deletions) == len(fix.edits) and outranks_all:
-            return ByHand.of(keys, fix.nodes, attempt, cluster)
+        if fix.trial.nodes and len(deletions) == len(fix.edits) and outranks_all:
+            return ByHand.of(keys, fix.trial.nodes, attempt, cluster)
     return None
 
 
@@ -167,7 +168,7 @@ def waiting_siblings(pod: Pod, cluster: ClusterView) -> tuple[Pod, ...]:
     )
 
 
-class _PodSolver(Solver[Trial]):
+class _PodSolver(Solver[ProposedEdits]):
     """The search for fixes for a pending pod."""
 
     def __init__(
@@ -198,7 +199,7 @@ class _PodSolver(Solver[Trial]):
         outranks = any(lowest < priority for lowest in self.cluster.by_lowest_priority)
         return outranks and not (preemption is not None and preemption.nominated)
 
-    def trials(self) -> Iterator[Trial]:
+    def trials(self) -> Iterator[ProposedEdits]:
         attempt = self.attempt
         general = self._edit_sets(attempt, self.cluster, self.usable) if is_fixable(attempt) else ()
         first = (
@@ -211,14 +212,14 @@ class _PodSolver(Solver[Trial]):
         # card has a fix. But its victims decide whether the card warns against a harmful deletion.
         if not (self.hints.with_details or any(map(self._is_harmful_deletion, ordered))):
             ordered.sort(key=self._is_priority_for_details)
-        return map(Trial, filter(self.hints.allows, ordered))
+        return map(ProposedEdits, filter(self.hints.allows, ordered))
 
     def _is_harmful_deletion(self, edits: Edits) -> bool:
         deletes = all(isinstance(edit, DeletePods) for edit in edits)
         return deletes and bool(forbidden_reason(edits, self.pod, self.cluster))
 
     def _is_priority_for_details(self, edits: Edits) -> bool:
-        return raises_priority_without_reason(Candidate(edits), self.review.problem)
+        return raises_priority_without_reason(Fix(edits), self.review.problem)
 
     def _edit_sets(
         self, attempt: Attempt, cluster: ClusterView, usable: UsableNodes
@@ -244,19 +245,19 @@ class _PodSolver(Solver[Trial]):
     def kind_of(self, edits: Edits) -> RemedyKind:
         return self.usable.kind_of(edits)
 
-    def replay(self, trial: Trial) -> Candidate | None:
+    def replay(self, trial: ProposedEdits) -> Fix | None:
         # Once the user has a fix, further ones get less effort.
         has_fix_already = trial.is_alternative or self.hints.has_other_fix
         is_large = (
             len(self.cluster.nodes) > MAX_NODES_FOR_SAMPLING and not self.hints.may_use_any_pool
         )
         if has_fix_already and is_large and self.kind_of(trial.edits) is RemedyKind.PRIORITY:
-            self.review.reject(Candidate(trial.edits), TOO_COSTLY)
+            self.review.reject(Fix(trial.edits), TOO_COSTLY)
             return None
         with less_extra_work() if has_fix_already else nullcontext():
             return self._build_fix(trial.edits)
 
-    def _build_fix(self, edits: Edits) -> Candidate | None:
+    def _build_fix(self, edits: Edits) -> Fix | None:
         """Return the fix that these edits lead to; None if they do not help.
 
         Edits that repair the diagnosed cause are right even if they are not enough. So they may be
@@ -281,7 +282,7 @@ class _PodSolver(Solver[Trial]):
             kind = self.kind_of(fix.edits)
         return replace(fix, repairs_cause=is_repair, stated_kind=kind)
 
-    def _repair_with_second_step(self, edits: Edits) -> Candidate | None:
+    def _repair_with_second_step(self, edits: Edits) -> Fix | None:
         """Return the first harmless fix that adds a second step to a repair, or None."""
         for completed in islice(self._completions(edits), _MAX_COMPLETIONS):
             fix = self._test_edits(completed)
@@ -291,7 +292,7 @@ class _PodSolver(Solver[Trial]):
                 return fix
         return None
 
-    def _repair_with_new_nodes(self, edits: Edits) -> Candidate | None:
+    def _repair_with_new_nodes(self, edits: Edits) -> Fix | None:
         """Return a repair that places the pod, with new nodes for its siblings.
 
         Return None unless plain copies of an existing node then solve the whole problem.
@@ -303,27 +304,27 @@ class _PodSolver(Solver[Trial]):
         if not self.siblings or (repair := self.schedule(edits)) is None:
             return None
         fix = self._simulate(replace(repair, edits=(*edits, node)))
-        return fix if fix.complete else None
+        return fix if fix.solves_problem else None
 
-    def _correction_without_node(self, edits: Edits) -> Candidate:
+    def _correction_without_node(self, edits: Edits) -> Fix:
         """Return a correction that is right, although the replay then places no pod."""
         pod, cluster = apply_all(edits, self.pod, self.cluster)
         attempt = self.scheduler.attempt(cluster.view(pod), cluster)
         # A held pod is not tried at all. The outcomes above NOT_CHECKED are the definite failures.
         is_surely_rejected = attempt.held is None and attempt.outcome > NOT_CHECKED
         if is_surely_rejected:
-            return self._simulate(Candidate(edits, may_fall_short=True))
-        return Candidate(edits, replayed=False)
+            return self._simulate(Fix(edits).in_doubt())
+        return Fix(edits, trial=Trial(Proof.UNTESTED))
 
-    def _correction_with_scale_up(self, edits: Edits) -> Candidate | None:
+    def _correction_with_scale_up(self, edits: Edits) -> Fix | None:
         """Return the correction of a label if an autoscaler then adds the pod's node; else None.
 
         Without a simulator, the correction is returned untested.
         """
         if self.hints.outcomes is None:
-            return Candidate(edits, replayed=False)
-        fix = self._simulate(Candidate(edits))
-        return fix if fix.outcome is not None and fix.complete else None
+            return Fix(edits, trial=Trial(Proof.UNTESTED))
+        fix = self._simulate(Fix(edits))
+        return fix if fix.outcome is not None and fix.solves_problem else None
 
     def _completions(self, edits: Edits) -> Iterator[Edits]:
         """Yield the edits plus a second step, such as a toleration, against the next rejection."""
@@ -338,14 +339,14 @@ class _PodSolver(Solver[Trial]):
             steps = [step for step in steps if self.kind_of(step) is not RemedyKind.NEW_POOL]
         yield from filter(self._allows, ((*edits, *step) for step in steps))
 
-    def _test_edits(self, edits: Edits) -> Candidate | None:
+    def _test_edits(self, edits: Edits) -> Fix | None:
         """Replay and simulate the edits. Return None if they place no pod, or break a rule.
 
         Edits that work but are forbidden are returned with `harm` set, for a "Do not" warning.
         """
         # With fewer replicas, the pod needs no node: it is deleted.
         deletes_pod = isinstance(edits[0], ReduceReplicas)
-        fix = Candidate(edits) if deletes_pod else self._without_needless_step(edits)
+        fix = Fix(edits) if deletes_pod else self._without_needless_step(edits)
         if fix is None:
             return None
         extended_edits = self._with_more_uncordons(fix.edits)
@@ -353,20 +354,20 @@ class _PodSolver(Solver[Trial]):
             fix = self.schedule(extended_edits) or fix
         harm = forbidden_reason(fix.edits, self.pod, self.cluster)
         if rule := self._rule_against(fix, is_harmful=bool(harm)):
-            self.review.reject(Candidate(edits), rule)
+            self.review.reject(Fix(edits), rule)
             return None
         if harm:
             return fix.with_harm(harm)
         simulated = self._simulate(fix)
-        if not simulated.complete and (strategy := self._strategy_for(fix.edits)):
+        if not simulated.solves_problem and (strategy := self._strategy_for(fix.edits)):
             without_surge = self._simulate(replace(fix, edits=(*fix.edits, strategy)))
-            if without_surge.complete:
+            if without_surge.solves_problem:
                 simulated = without_surge
         # A partial fix counts only if it gets at least one pod a node.
         helps = not simulated.is_partial or (simulated.outcome and simulated.outcome.best.placed)
         return simulated if helps else None
 
-    def _rule_against(self, fix: Candidate, *, is_harmful: bool) -> FixRule | None:
+    def _rule_against(self, fix: Fix, *, is_harmful: bool) -> FixRule | None:
         """Return the rule that drops a fix although it places the pod; None if no rule does."""
         if any(map(self._is_pointless_cut, fix.edits)):
             return DEEP_CUT
@@ -375,7 +376,7 @@ class _PodSolver(Solver[Trial]):
             return DESTROYS if len(set(fix.codes)) > 1 else None
         return LEFT_TO_MOVES if DeletePods.code in fix.codes else None
 
-    def _simulate(self, fix: Candidate) -> Candidate:
+    def _simulate(self, fix: Fix) -> Fix:
         """Return the fix with as many new nodes as all waiting pods need, and with its outcome."""
         if AddNode.code in fix.codes:
             fix = self._with_nodes_for_all_waiting(fix)
@@ -388,7 +389,7 @@ class _PodSolver(Solver[Trial]):
             fix, self.pod, WantedOutcome.MAY_REACH_GOAL, may_grow=may_grow
         )
 
-    def _without_needless_step(self, edits: Edits) -> Candidate | None:
+    def _without_needless_step(self, edits: Edits) -> Fix | None:
         """Return a fix with only the edits that the pod needs; None if it gets no node at all."""
         fix = self.schedule(edits)
         if fix is None:
@@ -397,7 +398,7 @@ class _PodSolver(Solver[Trial]):
         for edit in reversed(edits):
             fewer_edits = tuple(other for other in needed_edits if other is not edit)
             shorter_fix = self.schedule(fewer_edits) if fewer_edits else None
-            if shorter_fix and len(shorter_fix.evicts) <= len(fix.evicts):
+            if shorter_fix and len(shorter_fix.trial.evicts) <= len(fix.trial.evicts):
                 needed_edits = fewer_edits
                 fix = shorter_fix
         return fix
@@ -449,7 +450,7 @@ class _PodSolver(Solver[Trial]):
             return None
         return SetStrategy(f"{workload.namespace}/{workload.name}", 0, 1, workload.kind)
 
-    def schedule(self, edits: Edits) -> Candidate | None:
+    def schedule(self, edits: Edits) -> Fix | None:
         """Apply the edits, schedule the pod, and return them as a fix that is not yet simulated.
 
         Return None if the pod gets no node. Also return None if the edits delete a pod whose
@@ -476,12 +477,12 @@ class _PodSolver(Solver[Trial]):
         resolved = [self._resolve_deletion(edit, cluster_with_pod) for edit in edits]
         if None in resolved:
             return None
-        fix = Candidate(tuple(filter(None, resolved)), nodes=attempt.winners)
+        fix = Fix(tuple(filter(None, resolved)), trial=Trial(nodes=attempt.winners))
         if raises_priority:
             fix = self._with_overtaken_pods(fix, attempt.winners[0], view.priority)
         return fix.with_other_nodes(attempt.feasible, pod, cluster)
 
-    def _with_overtaken_pods(self, fix: Candidate, node: str, new_priority: int) -> Candidate:
+    def _with_overtaken_pods(self, fix: Fix, node: str, new_priority: int) -> Fix:
         """Return the fix with a Harm row, if the pod takes room that was kept for other pods."""
         # The scheduler keeps room for a nominated pod only from pods that do not outrank it.
         nominated = self.cluster.nominated.get(node, ())
@@ -489,11 +490,11 @@ class _PodSolver(Solver[Trial]):
         if not keys:
             return fix
         row = Row(Label.HARM, f"takes the room reserved for {join_names(keys)}")
-        return replace(fix, displaced_count=len(keys)).with_rows(row)
+        return fix.with_price(displaced_count=len(keys)).with_rows(row)
 
     def _fix_by_preemption(
         self, edits: Edits, attempt: Attempt, cluster: ClusterView
-    ) -> Candidate | None:
+    ) -> Fix | None:
         """Return the edits as a fix if the edited pod gets a node by preemption; else None."""
         preemption = attempt.preemption
         if preemption is None or not preemption.enabled or not preemption.nominated:
@@ -505,7 +506,7 @@ class _PodSolver(Solver[Trial]):
         if self.pod.key in pods_stopped_with((victim.key for victim in victims), cluster.snapshot):
             return None
         keys = tuple(victim.key for victim in victims)
-        return Candidate(edits, tuple(preemption.nominated), dry_run_victims=keys)
+        return Fix(edits, trial=Trial(nodes=tuple(preemption.nominated), price=Price(keys)))
 
     def _adds_useless_node(self, edits: Edits, edited_cluster: ClusterView) -> bool:
         """Return whether the edits only add a node, and the pod certainly still fits none.
@@ -553,7 +554,7 @@ class _PodSolver(Solver[Trial]):
             return EndDeletion(edit.node, edit.pods, tuple(p.metadata.finalizers for p in pods))
         return edit
 
-    def with_all_harm(self, fix: Candidate) -> Candidate:
+    def with_all_harm(self, fix: Fix) -> Fix:
         """Return a partial fix with its whole simulation, which the search has cut short.
 
         The search stops simulating orders of events once it is clear that a fix is partial. Other
@@ -565,7 +566,7 @@ class _PodSolver(Solver[Trial]):
     def _allows(self, edits: Edits) -> bool:
         return self.hints.allows(edits) and self.review.allows(edits)
 
-    def _with_nodes_for_all_waiting(self, fix: Candidate) -> Candidate:
+    def _with_nodes_for_all_waiting(self, fix: Fix) -> Fix:
         """Return a fix that adds a node with enough such nodes for all pods that wait for one."""
         node = next(edit for edit in fix.edits if isinstance(edit, AddNode))
         other_edits = tuple(edit for edit in fix.edits if edit is not node)
@@ -580,4 +581,4 @@ class _PodSolver(Solver[Trial]):
         plan = plan_nodes(node, [*pods, *competitors], cluster, self.scheduler)
         index = fix.edits.index(node)
         edits = (*other_edits[:index], *plan.edits, *other_edits[index:])
-        return replace(fix, edits=edits, is_estimate=plan.is_estimate)
+        return replace(fix, edits=edits).with_trial(is_estimate=plan.is_estimate)

@@ -12,7 +12,6 @@ from functools import cache, cached_property
 from itertools import chain, islice
 from typing import Final
 
-from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import Edit, Edits, PodEdit, apply_all
 from kschedx.advice.edits.nodes import NodeEdit
 from kschedx.advice.edits.placement import AddToleration
@@ -28,13 +27,14 @@ from kschedx.advice.edits.queues import (
     SuspendJob,
 )
 from kschedx.advice.edits.whole_resizes import with_whole_resizes
+from kschedx.advice.fix import Fix
 from kschedx.advice.harm import forbidden_reason, group_prices, groups_that_lose, prices_of
 from kschedx.advice.remedies.new_nodes.models import node_like
 from kschedx.advice.remedies.node_search.edit_sets import edits_against_cause
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.amounts import fit_amounts
 from kschedx.advice.trials.review import Review
-from kschedx.advice.trials.search import SearchLimits, Solver, Trial, search
+from kschedx.advice.trials.search import ProposedEdits, SearchLimits, Solver, search
 from kschedx.base.record import replace
 from kschedx.base.similar import closest_names
 from kschedx.base.work import stop_if_out_of_work
@@ -75,7 +75,7 @@ _MAX_OTHER_GROUPS: Final = 3
 
 
 @dataclass
-class GroupSolver(Solver[Trial]):
+class GroupSolver(Solver[ProposedEdits]):
     """The search for fixes for a pod group."""
 
     group: Group
@@ -88,17 +88,17 @@ class GroupSolver(Solver[Trial]):
     sessions: int = 0
     """The number of sessions that the search has replayed."""
 
-    def solve(self, review: Review) -> list[Candidate]:
+    def solve(self, review: Review) -> list[Fix]:
         """Return the fixes with which more of the group's pods start, one of each kind."""
         fixes = search(self, SearchLimits(max_per_kind=1), review)
         review.replays = self.sessions
         return fixes
 
-    def trials(self) -> Iterator[Trial]:
+    def trials(self) -> Iterator[ProposedEdits]:
         for edits in dict.fromkeys(filter(None, self._edit_sets())):
-            yield Trial(with_whole_resizes(edits, self.cluster, self.pending_pod()))
+            yield ProposedEdits(with_whole_resizes(edits, self.cluster, self.pending_pod()))
 
-    def replay(self, trial: Trial) -> Candidate | None:
+    def replay(self, trial: ProposedEdits) -> Fix | None:
         """Return the trial as a fix with the mildest amounts; None if it starts no further pod."""
         session_with = cache(self._session_with)
         outcome_with = cache(lambda edits: self._outcome_in(session_with(edits) or self.batch))
@@ -120,12 +120,10 @@ class GroupSolver(Solver[Trial]):
 
         losers = groups_that_lose(self.group.key, self.batch, batch)
         drawbacks = tuple(group_prices(edits[0], losers))
-        fix = Candidate(
+        fix = Fix(
             edits,
             harm=forbidden_reason(edits, self.pending_pod(), self.cluster),
-            drawbacks=drawbacks,
-            displaced_count=len(losers.waiting) + len(losers.evicted),
-        )
+        ).with_price(drawbacks=drawbacks, displaced_count=len(losers.waiting) + len(losers.evicted))
         # A toleration that has a drawback sends the pods to nodes that are meant for others.
         if AddToleration in map(type, edits) and any(
             prices_of(edits, self.pending_pod(), self.cluster)

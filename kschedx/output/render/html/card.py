@@ -9,7 +9,8 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import Final
 
-from kschedx.advice.fix import Fix, Fixes
+from kschedx.advice.fix import Fix
+from kschedx.advice.fixes import Fixes
 from kschedx.diagnosis.rows.effects import HEADINGS, EffectTable
 from kschedx.diagnosis.rows.row import Label, Row, Usage
 from kschedx.output.render.html.markup import Markup, concatenate, tag

@@ -87,7 +87,7 @@ def statement_for_fix(code: str, action: str, fix: Fix, proof: str) -> BriefStat
         if not has_commands:  # the statement has a field of its own for commands
             rows.append(row)
     commands = (*fix.script, *fix.confirm_commands)
-    return BriefStatement(code, action, proof, commands, kind=fix.kind, rows=tuple(rows))
+    return BriefStatement(code, action, proof, commands, kind=fix.statement_kind, rows=tuple(rows))
 
 
 def fix_statements(

@@ -358,7 +358,9 @@ def _fix_rows(fix: Fix, option: str, page: Page, *, is_shortened: bool) -> list[
 
 
 def _has_diff(fix: Fix) -> bool:
-    return bool(fix.diffs) or any(row.lines for row in fix.rows if row.label is Label.IN_GIT)
+    return bool(fix.delivery.diffs) or any(
+        row.lines for row in fix.rows if row.label is Label.IN_GIT
+    )
 
 
 def _write_footer(page: Page, card: Card) -> None:

@@ -26,7 +26,7 @@ def render_fix(fix: Fix, arguments: Sequence[str] = ()) -> str:
     or snapshot options.
     """
     comments = [*wrap(fix.action, _COMMENT_WIDTH), *_row_lines(fix)]
-    if fix.diffs and not fix.commands:
+    if fix.delivery.diffs and not fix.commands:
         comments.append("This fix has no command, so make the change by hand.")
     if fix.confirm_heading:
         comments.append(fix.confirm_heading)

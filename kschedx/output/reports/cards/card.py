@@ -8,7 +8,8 @@ Whatever is marked `is_detail` appears only with --details. docs/reference/answe
 import enum
 from collections.abc import Iterator, Sequence
 
-from kschedx.advice.fix import Fix, Fixes
+from kschedx.advice.fix import Fix
+from kschedx.advice.fixes import Fixes
 from kschedx.base.record import Record, replace
 from kschedx.base.words import as_sentence, inflect, join_all
 from kschedx.diagnosis.rows.effects import EffectTable

@@ -8,7 +8,7 @@ notes would bury the errors, so they are summed up in one line.
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from kschedx.advice.fix import Fixes
+from kschedx.advice.fixes import Fixes
 from kschedx.base.words import join_few_names
 from kschedx.findings.findings import Severity
 from kschedx.output.reports.cards.card import Card, Tone, WhatToDo

@@ -4,7 +4,7 @@ A "card" is an answer as people read it, in any output format. This one says whe
 completes, what it does to each workload's Ready pods, and what to do about it.
 """
 
-from kschedx.advice.fix import Fixes
+from kschedx.advice.fixes import Fixes
 from kschedx.output.reports.cards.card import Card, WhatToDo
 from kschedx.output.reports.cards.simulation import tone_of
 from kschedx.output.reports.drain import DrainReport

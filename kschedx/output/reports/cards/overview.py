@@ -157,9 +157,11 @@ def fix_rows(fix: Fix) -> Iterator[Row]:
     yield Row(Label.FIX, fix.action_as_clause)
     # In a plain success, the fix solves the whole problem, was simulated (it has an `outcome`), and
     # gives no new or changed node to waiting pods of other workloads (`others_placed`).
-    is_plain_success = fix.complete and fix.outcome is not None and not fix.outcome.others_placed
+    is_plain_success = (
+        fix.solves_problem and fix.outcome is not None and not fix.outcome.others_placed
+    )
     labels = [Label.HARM, Label.LASTS]
-    if fix.replayed and not is_plain_success:
+    if fix.is_simulated and not is_plain_success:
         labels += [Label.RESULT, Label.UNSURE]
     yield from (row for row in fix.rows if row.label in labels)
 

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.advice.edits.deletions import RecreatePods
-from kschedx.advice.fix import Fixes
+from kschedx.advice.fixes import Fixes
 from kschedx.base.words import inflect, join_all, join_few_names
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.verdicts.assessment import if_doubts_are_harmless
@@ -30,7 +30,7 @@ def rollout_card(report: RolloutReport) -> Card:
     """Return the card of one workload's rollout."""
     rows = report.rows
     to_do = _what_to_do(report)
-    if report.already_pending and not any(fix.replayed for fix in report.fixes):
+    if report.already_pending and not any(fix.is_simulated for fix in report.fixes):
         # A pod waits even before the rollout, and no simulated fix helps. Refer to `why` instead.
         text = f"{report.already_pending} is Pending even now, so solve that first"
         command = kschedx("why", report.already_pending)
@@ -55,7 +55,7 @@ def rollout_card(report: RolloutReport) -> Card:
 def _what_to_do(report: RolloutReport) -> WhatToDo:
     """Return the section of fixes. Its heading says if they are to be made before the rollout."""
     recreates_pods = any(RecreatePods.code in fix.codes for fix in report.fixes)
-    has_simulated_fix = any(fix.replayed for fix in report.fixes)
+    has_simulated_fix = any(fix.is_simulated for fix in report.fixes)
     is_beforehand = has_simulated_fix and not (report.under_way or recreates_pods)
     heading = "What to do before the rollout" if is_beforehand else "What to do"
     fixes = Fixes(report.fixes, report.avoid, report.rejected_fixes, check=report.check)

@@ -5,7 +5,7 @@ option `--each` (every node in turn). A "card" is an answer as people read it, i
 a verdict, labelled facts, a table of the effects on Ready pods, and fixes.
 """
 
-from kschedx.advice.fix import Fixes
+from kschedx.advice.fixes import Fixes
 from kschedx.base.record import replace
 from kschedx.diagnosis.rows.effects import effect_table
 from kschedx.output.reports.cards.card import Card, WhatToDo

@@ -13,7 +13,7 @@ if it has a node but does not start there.
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.advice.fix import Fixes
+from kschedx.advice.fixes import Fixes
 from kschedx.base.record import replace
 from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.rows.effects import effect_table

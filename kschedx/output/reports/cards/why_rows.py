@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.advice.commands.run_rows import command_rows, is_one_line
-from kschedx.advice.fix import Fixes
+from kschedx.advice.fixes import Fixes
 from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.diagnosis.explain.reported.agreement import AgreementStatus
 from kschedx.diagnosis.explain.situation import FITS_NO_NODE

@@ -126,7 +126,7 @@ def test_request_above_the_largest_size_of_fargate_gets_its_exact_edit() -> None
     (diff,) = (
         explained(large, event("FailedScheduling", TOO_LARGE, "fargate-scheduler"))
         .fixes.items[0]
-        .diffs
+        .delivery.diffs
     )
 
     assert [line[0] + line.partition(":")[2] for line in diff.lines if "cpu" in line] == [

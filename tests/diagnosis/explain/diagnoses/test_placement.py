@@ -94,7 +94,7 @@ def test_only_a_near_value_is_offered_as_a_correction(
     fixes = (
         why(held, WhyQuestion("default/p", with_fixes=True), set_up()).explanations[0].fixes.items
     )
-    corrections = [fix.message for fix in fixes if fix.approach is Approach.CORRECT]
+    corrections = [fix.message for fix in fixes if fix.remedy_kind.approach is Approach.CORRECT]
 
     assert len(corrections) == bool(meant)
     assert all(meant in each for each in corrections)

@@ -1,18 +1,14 @@
-"""A possible fix before it has been judged, and the steps with which a user would make it.
+"""Turns the edits of a fix into plain steps: for each edit a patch or a command, in order.
 
-A candidate is a set of edits (single changes to a pod or the cluster), such as "lower the cpu
-request and tolerate a taint". Remedies propose candidates, and `pipeline.py` judges and orders
-them. Those that remain get their text for the user, and each becomes a `Fix`.
+These steps take no tool or operator into account yet. `deliver.py` completes them.
 """
 
 from collections.abc import Sequence
-from typing import Self
 
 from kschedx.advice.edits.deletions import DeleteBarePod, RecreatePods
-from kschedx.advice.edits.edit import Edit, PodEdit, Step, Wording
-from kschedx.advice.edits.manual import LOSES_DATA, ManualStep, waiting_step
+from kschedx.advice.edits.edit import Edit, PodEdit, Step
+from kschedx.advice.edits.manual import waiting_step
 from kschedx.advice.edits.nodes import TaintOutOfService
-from kschedx.advice.fix_facts import FixFacts
 from kschedx.base.record import replace
 from kschedx.model.api.json_patch import apply_patch
 from kschedx.model.api.pod import Pod
@@ -21,39 +17,6 @@ from kschedx.model.cluster.operators import find_object
 from kschedx.model.cluster.ownership import pods_of, template_owner
 from kschedx.model.cluster.printed_commands import DELETE_IF_FOUND_OPTIONS, delete_command
 from kschedx.model.cluster.views import ClusterView
-from kschedx.model.snapshot.unknown_fields import has_placeholder
-
-
-class Candidate(FixFacts):
-    """Edits that may solve a problem, with what their simulation has shown so far.
-
-    The rules and the order of fixes apply only to candidates, and never to a finished `Fix`.
-    """
-
-    context: Wording | None = None
-    """The pod and the cluster with which to describe the edits; None for those of the problem."""
-    parts: tuple["Candidate", ...] = ()
-    """For each other workload that has the same cause, a candidate with the same edits."""
-    helm_arguments: tuple[str, ...] = ()
-    """The arguments that make the fix if they are added to the user's helm command."""
-
-    @classmethod
-    def of_manual_step(cls, step: ManualStep) -> Self:
-        """Return a candidate for a step that cannot be simulated, such as installing a driver."""
-        if has_placeholder(f"{step.command} {step.confirm}"):
-            # The commands lack the name of an object, and so cannot be run.
-            step = replace(step, command="", confirm="")
-        if step.loses_data:
-            # Users paste commands, so no printed command may delete data.
-            notes = *step.notes, LOSES_DATA
-            step = replace(step, command="", until="", deleted_pods=(), notes=notes)
-        return cls(
-            (step,),
-            steps=step.all_instructions,
-            replayed=False,
-            repairs_cause=step.removes_cause,
-            is_for_second_cause=step.is_follow_up,
-        )
 
 
 def steps_for_edits(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> tuple[Step, ...]:

@@ -1,12 +1,12 @@
 """Turns edits that have worked in a simulation of a planned change into a fix for the user.
 
 A `Goal` is to remove one risk of the change, such as a stuck rollout or a blocked drain.
-`SimulatedTrial` is the change, simulated again with some edits. From that, `TriedFix` works out the
-user's steps, the costs and the text. Much depends on where an edit can be made: with a patch before
-the change, after the change, or only in the manifest that the user is about to apply.
+`SimulatedTrial` is the change, simulated again with some edits. From that, `WithChange` works out
+the user's steps, the costs and the text. Much depends on where an edit can be made: with a patch
+before the change, after the change, or only in the manifest that the user is about to apply.
 
 `goal.rollout` is set only for a stuck rollout, and `goal.drain` and `goal.blockers` only for a
-stuck drain. `world.subjects` are the workloads that the user's change writes. A fix has `parts` if
+stuck drain. `world.subjects` are the workloads that the user's change writes. A fix has parts if
 other workloads with the same cause get the same edits.
 """
 
@@ -16,7 +16,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import takewhile
 from typing import Any, Final, cast
 
-from kschedx.advice.candidate import Candidate, steps_for_edits
+from kschedx.advice.commands.edit_steps import steps_for_edits
+from kschedx.advice.deliver import deliver
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.creation import FILL_IN_VALUES, ProvideKeys
 from kschedx.advice.edits.drains import (
@@ -32,17 +33,21 @@ from kschedx.advice.edits.edit import Edits, PodEdit, Step, Wording, apply_to_wo
 from kschedx.advice.edits.manual import waiting_step
 from kschedx.advice.edits.moves import HoldPods, MovePod
 from kschedx.advice.edits.resources import LowerRequest
-from kschedx.advice.fix import Fix
+from kschedx.advice.fix import Fix, FixContext
 from kschedx.advice.prices import with_price
 from kschedx.advice.problems.same_cause import joint_fix
 from kschedx.advice.problems.trial_rows import added_harm_rows, early_rollout_rows, result_rows
 from kschedx.advice.remedies.drains.node_steps import with_drain_commands
 from kschedx.advice.repetition import Occasion, Repetition
+from kschedx.advice.trial import Proof
+from kschedx.advice.trials.culprit import KEEPS_PLACE, outranks_displacers
+from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.goal import Goal, SimulatedTrial
 from kschedx.advice.trials.next_drain import repeat_drain
 from kschedx.advice.trials.next_rollout import repeat_rollout
-from kschedx.advice.wording.fixes import describe_candidate, wording_for
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.advice.wording.fixes import describe_fix, wording_for
+from kschedx.advice.wording.joint_fixes import with_steps_of_parts
+from kschedx.base.record import cached_property, replace
 from kschedx.base.words import join_names
 from kschedx.changes.detection.runs import as_script_run
 from kschedx.changes.scenarios.drain.damage import long_grace_period_rows
@@ -82,35 +87,50 @@ _NOT_NEEDED_BY_NEW_PODS: Final = (
 _MAKE_CHANGE: Final = waiting_step("make the change", "until you have made the change")
 
 
-class TriedFix(Record, dict=True):
-    """A simulation in which some edits have removed the risk, and the fix that it gives."""
+class WithChange(FixContext):
+    """The context of a fix whose edits have removed a risk in a simulation of the user's change."""
 
     tried: SimulatedTrial
+    facts: ProblemFacts
 
-    def with_steps_and_costs(self, candidate: Candidate) -> Candidate:
-        """Return the candidate for these edits, with its steps and the facts that rules judge."""
+    def priced(self, fix: Fix) -> Fix:
+        """Return the fix in this context, with its plain steps and its price."""
         tried = self.tried
         goal = self.tried.goal
-        candidate = replace(
-            candidate,
-            steps=self._steps_before_drain() if goal.drain else self._steps(),
-            gets_change_refused=tried.defeats_change,
-            parts=tuple(part._as_part() for part in self._parts),
-        )
+        fix = replace(fix, context=self)
+        fix = fix.with_steps(self._steps_before_drain() if goal.drain else self._steps())
+        if tried.defeats_change:
+            fix = fix.with_trial(proof=Proof.DEFEATS_CHANGE)
         if not goal.drain:
             if as_script_run(goal.run):
-                risk_keys = tuple(risk.key for risk in tried.risks)
-                candidate = replace(candidate, risks_in_trial=risk_keys)
-            if self._is_in_manifest or _is_undone_by_change(candidate, goal):
-                candidate = candidate.for_manifests()  # a patch would be useless, so show a diff
+                fix = fix.with_trial(risk_keys=tuple(risk.key for risk in tried.risks))
+            if self._is_in_manifest or _is_undone_by_change(fix, goal):
+                fix = fix.for_manifests()  # a patch would be useless, so show a diff
         if goal.drain or goal.rollout:
-            return with_price(candidate, self._wording)
+            return with_price(fix, self._wording)
 
         # Without an outcome, `with_price` estimates the dip in Ready pods from the strategy.
-        priced = with_price(replace(candidate, outcome=None), self._wording)
-        dips = self._dips_with_change(priced.dips)
+        priced = with_price(fix.with_trial(outcome=None), self._wording)
         still_at_risk = sum(risk.code is goal.risk.code for risk in tried.risks)
-        return replace(priced, outcome=candidate.outcome, dips=dips, still_at_risk=still_at_risk)
+        priced = priced.with_price(dips=self._dips_with_change(priced.trial.price.dips))
+        return priced.with_trial(outcome=fix.outcome, still_at_risk=still_at_risk)
+
+    def deliver(self, fix: Fix) -> Fix:
+        return with_steps_of_parts(self._deliver_for_own_workload(fix), self._parts)
+
+    def _deliver_for_own_workload(self, fix: Fix) -> Fix:
+        goal = self.tried.goal
+        fix = deliver(fix, self._wording)
+        if goal.blockers is not None:
+            return with_drain_commands(_in_working_order(fix), goal.blockers.stuck)
+        if goal.rollout is not None:
+            return fix
+        return fix.with_steps((*fix.steps, *_wait_for_rollout(fix, self.tried)))
+
+    def assess(self, fix: Fix) -> Fix:
+        if fix.solves_problem and not self.tried.holds_in_all_orders:
+            return fix.with_trial(proof=Proof.DEPENDS_ON_ORDER)
+        return fix
 
     def _dips_with_change(self, estimated: tuple[Dip, ...]) -> tuple[Dip, ...]:
         """Correct the dips that were estimated for the workload as it is before the change."""
@@ -134,18 +154,18 @@ class TriedFix(Record, dict=True):
         return tuple(replace(dip, lowest=min(dip.lowest, effect.lowest.min)) for dip in estimated)
 
     @cached_property
-    def _parts(self) -> list[TriedFix]:
-        """The same simulation, as seen by each other workload that gets the same edits."""
+    def _parts(self) -> list[tuple[str, Fix]]:
+        """For each other workload that gets the same edits, its name and its delivered fix."""
         edited = self.tried.goal.edits_of_others(self.tried.trial)
-        return [
-            TriedFix(other) for other in self.tried.same_cause_results if other.goal.owner in edited
-        ]
+        parts = []
+        for other in self.tried.same_cause_results:
+            if other.goal.owner in edited:
+                context = WithChange(other, self.facts)
+                part = context.priced(Fix(context._edits).with_outcome(other.outcome))
+                parts.append((other.goal.name, context._deliver_for_own_workload(part)))
+        return parts
 
-    def _as_part(self) -> Candidate:
-        """Return the candidate for this workload, as one part of a fix for several."""
-        return self.with_steps_and_costs(Candidate(self._edits).with_outcome(self.tried.outcome))
-
-    def repeat(self) -> Repetition | None:
+    def repeat(self, fix: Fix) -> Repetition | None:
         """Simulate the next drain or rollout after the fix, to see whether the problem returns.
 
         Return None if the risk is of a kind that a repetition does not test.
@@ -171,32 +191,29 @@ class TriedFix(Record, dict=True):
             return Repetition(Occasion.ROLLOUT, lasts=False, stop=tried.next_rollout)
         return repetition
 
-    def describe_fix(self, candidate: Candidate) -> Fix:
-        """Return the candidate as a fix with its text, for all workloads that it edits."""
-        pairs = zip(self._parts, candidate.parts, strict=True)
-        parts = [part._describe_part(part_candidate) for part, part_candidate in pairs]
-        return joint_fix(self._describe_for_own_workload(candidate), parts, self.tried)
+    def describe(self, fix: Fix) -> Fix:
+        if outranks_displacers(fix, self.facts):
+            fix = fix.with_rows(KEEPS_PLACE)
+        parts = [cast("WithChange", part.context)._describe_part(part) for _, part in self._parts]
+        return joint_fix(self._describe_for_own_workload(fix), parts, self.tried)
 
-    def _describe_part(self, candidate: Candidate) -> Fix:
-        """Return the fix for one of the other workloads with the same cause."""
-        if self.tried.goal.rollout is not None:
-            return self._describe(candidate)
-        fix = self._describe(replace(candidate, outcome=None, nodes=()))
-        return replace(fix, steps=(*fix.steps, *_wait_for_rollout(fix, self.tried)))
+    def _describe_part(self, part: Fix) -> Fix:
+        """Return the words of the fix for one of the other workloads with the same cause."""
+        part = part.with_delivery(rows=())  # the whole fix has them
+        if self.tried.goal.rollout is None:
+            part = part.with_trial(outcome=None, nodes=())
+        return self._describe(part)
 
-    def _describe_for_own_workload(self, candidate: Candidate) -> Fix:
+    def _describe_for_own_workload(self, candidate: Fix) -> Fix:
         """Return the fix for the goal's own workload, with rows on its result and its harm."""
         tried = self.tried
         goal = self.tried.goal
         if goal.blockers is not None:  # a blocked drain
-            fix = _in_working_order(
-                describe_candidate(_with_duration(candidate, tried), self._wording)
-            )
-            fix = with_drain_commands(fix, goal.blockers.stuck)
+            fix = describe_fix(_with_duration(candidate, tried), self._wording)
             return fix.with_rows(*added_harm_rows(tried, _RISKS_IN_OUTCOME))
 
         if goal.rollout is not None:  # a stuck rollout
-            harm_rows = added_harm_rows(tried, _RISKS_IN_OUTCOME, candidate.repetition)
+            harm_rows = added_harm_rows(tried, _RISKS_IN_OUTCOME, candidate.trial.repetition)
             candidate = candidate.with_rows(*harm_rows)
             if len(self._pod_groups) > 1:
                 item = goal.rollout.worst.item
@@ -205,20 +222,19 @@ class TriedFix(Record, dict=True):
                     f"{item.kind} {item.name}" if is_all else join_names(sorted(self._pod_groups))
                 )
                 candidate = candidate.with_rows(Row(Label.NOTE, f"do this for all pods of {names}"))
-            if not candidate.lasts:  # otherwise, the whole next rollout is known to complete
+            if not candidate.trial.lasts:  # otherwise, the whole next rollout is known to complete
                 candidate = tried.with_next_rollout(candidate)
             return self._describe(candidate)
 
         # Any other risk has its own row on the result. So the outcome is withheld from
-        # `describe_candidate`, which would add the usual one.
+        # `describe_fix`, which would add the usual one.
         candidate = candidate.with_rows(*result_rows(tried), *added_harm_rows(tried))
-        fix = self._describe(replace(candidate, outcome=None, nodes=()))
-        steps = *fix.steps, *_wait_for_rollout(fix, tried)
-        return replace(fix, outcome=candidate.outcome, nodes=candidate.nodes, steps=steps)
+        fix = self._describe(candidate.with_trial(outcome=None, nodes=()))
+        return replace(fix, trial=candidate.trial)
 
-    def _describe(self, candidate: Candidate) -> Fix:
+    def _describe(self, candidate: Fix) -> Fix:
         """Return the candidate with its text, and with the rollout that its patch starts early."""
-        fix = describe_candidate(candidate, self._wording)
+        fix = describe_fix(candidate, self._wording)
         if not self._wording.new:
             return fix  # its rows already have the rollout, since the change starts none
         return fix.with_rows(*early_rollout_rows(fix, self.tried, self._wording))
@@ -352,7 +368,7 @@ class TriedFix(Record, dict=True):
         return tuple(steps)
 
 
-def _with_duration(candidate: Candidate, tried: SimulatedTrial) -> Candidate:
+def _with_duration(candidate: Fix, tried: SimulatedTrial) -> Fix:
     """Return the candidate with the outcome of its drain, but without a doubtful duration."""
     drain = tried.drain
     outcome = tried.outcome
@@ -368,7 +384,7 @@ def _with_duration(candidate: Candidate, tried: SimulatedTrial) -> Candidate:
         explanation = list(long_grace_period_rows(drain, run, run.seconds // 2))
         candidate = candidate.with_rows(*explanation)
         outcome = outcome if explanation else without_time
-    return replace(candidate, outcome=outcome)
+    return candidate.with_trial(outcome=outcome)
 
 
 def _drain_baseline(tried: SimulatedTrial) -> Outcome:
@@ -401,7 +417,7 @@ def _wait_for_rollout(fix: Fix, tried: SimulatedTrial) -> Iterator[Step]:
         yield Step("wait", "wait for the rollout", command=command)
 
 
-def _is_undone_by_change(fix: Candidate, goal: Goal) -> bool:
+def _is_undone_by_change(fix: Fix, goal: Goal) -> bool:
     """Return whether the change would overwrite a field that the fix patches before it."""
     script = as_script_run(goal.run)
     if not script:
@@ -479,7 +495,7 @@ def _in_working_order(fix: Fix) -> Fix:
         comes_first = step.code == AddNode.code or is_by_hand
         return not comes_first, step.code != MovePod.code, step.code not in needed_codes
 
-    return replace(fix, steps=tuple(sorted(fix.steps, key=rank)))
+    return fix.with_steps(sorted(fix.steps, key=rank))
 
 
 def _pod_for_steps(stuck: StuckRollout, edits: Edits) -> Pod:

@@ -1,0 +1,23 @@
+"""The problem whose fixes come from one function, as for a gang or for refused pods."""
+
+from collections.abc import Callable, Iterable, Iterator
+
+from kschedx.advice.edits.edit import Wording
+from kschedx.advice.fix import Fix
+from kschedx.advice.pipeline import AdviceProblem
+from kschedx.advice.trials.in_cluster import InCluster
+from kschedx.advice.trials.review import Review
+from kschedx.base.record import replace
+
+
+class SolverProblem(AdviceProblem):
+    """A problem whose fixes all concern one pod."""
+
+    solve: Callable[[Review], Iterable[Fix]]
+    """The function that yields the candidates. The `Review` tells it which would be dropped."""
+    wording: Wording
+    """The pod and its cluster."""
+
+    def propose(self, review: Review) -> Iterator[Fix]:
+        context = InCluster(self.wording)
+        return (replace(fix, context=context) for fix in self.solve(review))

@@ -1,0 +1,36 @@
+"""Base classes for a problem or a context that changes only one thing about another."""
+
+from kschedx.advice.fix import Fix, FixContext
+from kschedx.advice.fixes import Fixes
+from kschedx.advice.pipeline import AdviceProblem
+from kschedx.advice.repetition import Repetition
+from kschedx.advice.trials.facts import ProblemFacts
+from kschedx.base.record import cached_property
+
+
+class WrappedProblem(AdviceProblem):
+    """A problem that adds to the fixes of `inner`, or delivers them in another way."""
+
+    inner: AdviceProblem
+
+    @cached_property
+    def facts(self) -> ProblemFacts:
+        return self.inner.facts
+
+    def with_remarks(self, fixes: Fixes) -> Fixes:
+        return self.inner.with_remarks(fixes)
+
+
+class WrappedContext(FixContext):
+    """A context that leaves to `inner` whatever its subclass does not override."""
+
+    inner: FixContext
+
+    def assess(self, fix: Fix) -> Fix:
+        return self.inner.assess(fix)
+
+    def repeat(self, fix: Fix) -> Repetition | None:
+        return self.inner.repeat(fix)
+
+    def describe(self, fix: Fix) -> Fix:
+        return self.inner.describe(fix)

@@ -1,0 +1,35 @@
+"""The context of the fixes that are made in the cluster as it is, as for `kschedx why`."""
+
+from kschedx.advice.deliver import deliver
+from kschedx.advice.edits.edit import Wording
+from kschedx.advice.fix import Fix, FixContext
+from kschedx.advice.prices import with_price
+from kschedx.advice.repetition import Repetition
+from kschedx.advice.trials.outcomes import OutcomeSimulator
+from kschedx.advice.wording.fixes import describe_fix
+from kschedx.base.record import replace
+
+
+class InCluster(FixContext):
+    """The fixes edit one pod's workload, or the cluster around it."""
+
+    wording: Wording
+    """The pod and its cluster."""
+    outcomes: OutcomeSimulator | None = None
+    """The simulator of that cluster; None if the fixes get no further simulation."""
+
+    def deliver(self, fix: Fix) -> Fix:
+        return deliver(with_price(fix, self.wording), self.wording)
+
+    def repeat(self, fix: Fix) -> Repetition | None:
+        return self.outcomes.repeat(fix.edits, self.wording.pod) if self.outcomes else None
+
+    def describe(self, fix: Fix) -> Fix:
+        return describe_fix(fix, self.wording)
+
+    def priced(self, fix: Fix) -> Fix:
+        """Return the fix in this context, and with the price by which it is compared with others.
+
+        A harmful fix is never offered, and so needs no price.
+        """
+        return replace(fix if fix.harm else with_price(fix, self.wording), context=self)
