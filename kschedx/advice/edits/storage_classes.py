@@ -20,6 +20,7 @@ from kschedx.model.cluster.claims import with_storage_class
 from kschedx.model.cluster.printed_commands import compact_json, kubectl
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.snapshot import with_annotation
+from kschedx.replay.simulate.controllers.persistent_volumes import RETROACTIVE_DEFAULT_MINOR
 
 _DEFAULT_CLASS_ANNOTATION: Final = "storageclass.kubernetes.io/is-default-class"
 
@@ -62,7 +63,7 @@ class MarkDefaultClass(Edit):
     code: ClassVar[str] = "mark-default-class"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.CREATE_MISSING
     cost: ClassVar[Cost] = Cost.REPAIRED
-    since_minor: ClassVar[int] = 26  # RetroactiveDefaultStorageClass; before, only new claims did
+    since_minor: ClassVar[int] = RETROACTIVE_DEFAULT_MINOR
     name: str
 
     @property

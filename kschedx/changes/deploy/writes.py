@@ -26,9 +26,11 @@ from kschedx.model.api.policy import LimitRange, PodDisruptionBudget, ResourceQu
 from kschedx.model.api.scheduling import PriorityClass, RuntimeClass
 from kschedx.model.api.selectors import may_match
 from kschedx.model.api.storage import (
+    WAIT_FOR_FIRST_CONSUMER,
     PersistentVolume,
     PersistentVolumeClaim,
     PersistentVolumeStatus,
+    StorageClass,
 )
 from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.job import CronJob
@@ -38,6 +40,7 @@ from kschedx.model.cluster.node_kinds import is_control_plane
 from kschedx.model.cluster.ownership import Owner, users_of_template
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.revisions import with_restart_annotation
+from kschedx.model.cluster.storage_classes import driver_of, is_static, lacks_driver
 from kschedx.model.cluster.webhooks import selects
 from kschedx.model.cluster.workload import has_failure_on_record
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
@@ -50,6 +53,7 @@ from kschedx.replay.simulate.change import Apply, DeleteWorkload, MarkNew, PutNo
 from kschedx.replay.simulate.controllers.kinds import controller_of
 from kschedx.replay.simulate.controllers.persistent_volumes import (
     bind_immediate_claims,
+    claims_for_class,
     claims_for_volume,
 )
 from kschedx.replay.simulate.effect import BARE_POD
@@ -355,6 +359,8 @@ class SimulationWriter(Record):
         if isinstance(item, PersistentVolume) and write.old is None:
             item = replace(item, status=PersistentVolumeStatus(phase="Available"))
         world.set_objects([item])
+        if isinstance(item, StorageClass):
+            self._bind_claims_of_class(item)
         self._react_to(item)
         if isinstance(item, PersistentVolume):
             self._bind_volume(item, write)
@@ -362,6 +368,25 @@ class SimulationWriter(Record):
             scaled = self._scaled_into_limits(item)
             if scaled is not None:
                 self._write_workload(scaled, Write(world.store.workloads[Owner.of(scaled)], scaled))
+
+    def _bind_claims_of_class(self, item: StorageClass) -> None:
+        """Give a written StorageClass to the claims that have waited for it, and bind them."""
+        world = self._world
+        # A class that makes its volumes as before helps no claim that has named it.
+        original = world.initial.snapshot.get(StorageClass, item.name)
+        is_new = original is None or _provisioning_of(original) != _provisioning_of(item)
+        claims = list(claims_for_class(item, world.snapshot, world.server, is_new=is_new))
+        if not claims:
+            return
+        driver = driver_of(item, world.snapshot)
+        if lacks_driver(item, world.snapshot):
+            self.request.add_doubt(
+                f"{ObjectName.of(claims[0])} may get no volume, "
+                f"because no node has registered the driver {driver}"
+            )
+        elif not is_static(item):
+            self.request.notes.append(f"assumes that {driver} makes the missing volumes")
+        world.set_objects(bind_immediate_claims(claims, world.snapshot, world.server))
 
     def _bind_volume(self, volume: PersistentVolume, write: Write) -> None:
         """Bind a relabelled volume to the one claim that it now suits, or else note a doubt."""
@@ -469,6 +494,12 @@ def put_node_step(node: Node, old: Object | None) -> PutNode:
     if isinstance(old, Node) and old.spec.unschedulable != node.spec.unschedulable:
         node = node.with_cordon(unschedulable=node.spec.unschedulable)
     return PutNode(node)
+
+
+def _provisioning_of(item: StorageClass) -> tuple[object, ...]:
+    """Return the known settings that decide whether a StorageClass gives a claim a volume."""
+    binds_late = item.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER
+    return item.provisioner, binds_late, item.allowed_topologies
 
 
 def _workloads_lacking_pods(snapshot: Snapshot) -> list[Workload]:

@@ -4,11 +4,13 @@ import json
 
 import pytest
 
+from kschedx.advice.kubectl.recreation import copy_class_command
 from kschedx.model.cluster.printed_commands import await_revision_command, replace_command
 from tests.advice.cards import answer_of, output_of
-from tests.advice.objects import job, namespaced
+from tests.advice.objects import attached_disk, claim_volume, job, namespaced
 from tests.case_files import FIXTURES
-from tests.questions import ask
+from tests.harms import fixes_of
+from tests.questions import answer_to, ask
 from tests.replay.simulate.clusters import deployment, node, pod, stateful_set
 
 NODE = node("n1", "2")
@@ -310,3 +312,92 @@ WRONG_CLASS = [
 )
 def test_taking_the_devices_of_a_running_workload_is_not_ok(script):
     assert verdict(tried(with_devices("gpu", "n1"), script)) != "ok"
+
+
+WITHOUT_DRIVER = FIXTURES / "reports" / "no-default-class-and-no-ebs-driver.yaml"
+MARK_DEFAULT = "kubectl annotate sc {} storageclass.kubernetes.io/is-default-class=true --overwrite"
+
+
+def waiting_for_claim(class_name):
+    """Return a cluster with an Immediate class `disk`, and a pod whose claim has no volume."""
+    spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    if class_name is not None:
+        spec["storageClassName"] = class_name
+    claim = namespaced("PersistentVolumeClaim", "data", spec=spec, status={"phase": "Pending"})
+    waiting = pod("p", "100m")
+    waiting["spec"]["volumes"] = [claim_volume("data")]
+    disk = {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": "disk"}}
+    return [NODE, disk | {"provisioner": "disk.example.com"}, claim, waiting]
+
+
+@pytest.mark.parametrize(
+    ("class_name", "script", "is_helped"),
+    [
+        ("fast", copy_class_command("disk", "fast"), True),
+        ("fast", copy_class_command("disk", "other"), False),
+        (None, MARK_DEFAULT.format("disk"), True),
+        (None, "kubectl label sc disk tier=slow", False),
+        ("", MARK_DEFAULT.format("disk"), False),
+        # The class has not given this claim a volume so far.
+        ("disk", MARK_DEFAULT.format("disk"), False),
+        ("disk", """kubectl patch sc disk -p '{"allowVolumeExpansion":true}'""", False),
+    ],
+)
+def test_written_class_binds_only_the_claims_that_waited_for_it(class_name, script, is_helped):
+    report = tried(waiting_for_claim(class_name), script)
+
+    assert ready_at_end(report).get("p", 0) == is_helped
+
+
+def test_new_default_class_does_not_reach_old_claims_before_1_26():
+    old_node, *others = waiting_for_claim(None)
+    status = old_node["status"] | {"nodeInfo": {"kubeletVersion": "v1.25.9"}}
+
+    report = tried([old_node | {"status": status}, *others], MARK_DEFAULT.format("disk"))
+
+    assert ready_at_end(report).get("p", 0) == 0
+
+
+def test_new_default_class_without_a_driver_is_no_certain_cure():
+    report = tried_on(WITHOUT_DRIVER, MARK_DEFAULT.format("gp2"))
+
+    assert ready_at_end(report) == {"store": 1}
+    assert verdict(report) == "not-checked"
+    assert "no node has registered the driver ebs.csi.aws.com" in report["message"]
+
+
+def test_out_of_service_taint_frees_the_pod_of_a_dead_node_and_its_volume():
+    dead = node("dead")
+    dead["status"]["conditions"] = [{"type": "Ready", "status": "Unknown"}]
+    dead["spec"] = {"taints": [{"key": "node.kubernetes.io/unreachable", "effect": "NoExecute"}]}
+    items = stateful_set("db", "100m", "dead")
+    items[0]["spec"]["template"]["spec"]["volumes"] = [claim_volume("data")]
+    items[-1]["spec"]["volumes"] = [claim_volume("data")]
+    items[-1]["metadata"]["deletionTimestamp"] = "2026-01-01T00:00:00Z"
+    cluster = [NODE, dead, *items, *attached_disk("data")]
+    taint = "kubectl taint nodes dead {}=nodeshutdown:NoExecute"
+
+    freed = tried(cluster, taint.format("node.kubernetes.io/out-of-service"))
+    held = tried(cluster, taint.format("example.com/broken"))
+
+    assert ready_at_end(freed) == {"db": 1}
+    assert ready_at_end(held).get("db", 0) == 0
+
+
+@pytest.mark.parametrize(
+    ("report", "target", "code"),
+    [
+        ("class-missing-on-docker-desktop", "ledgerdb", "copy-storage-class"),
+        ("no-default-class-for-tenant", "lake-prometheus", "mark-default-class"),
+        ("storage-capacity-not-published", "writer", "ignore-storage-capacity"),
+        ("project-selector-on-daemon-set", "collector", "clear-namespace-selector"),
+    ],
+)
+def test_edit_of_another_object_cures_the_workload_in_try_too(report, target, code):
+    fixes = fixes_of(json.loads(answer_to(f"reports/{report}", "-o", "json").out))
+    steps = next(fix["steps"] for fix in fixes if code in (step["code"] for step in fix["steps"]))
+    script = "\n".join(step["command"] for step in steps if step["command"])
+
+    message = tried_on(FIXTURES / "reports" / f"{report}.yaml", script)["message"]
+
+    assert f"/{target} recovers" in message

@@ -19,7 +19,7 @@ from typing import Final
 
 from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.release import Release
+from kschedx.model.api.release import Release, is_older
 from kschedx.model.api.selectors import (
     NodeSelector,
     NodeSelectorRequirement,
@@ -51,9 +51,12 @@ from kschedx.model.cluster.placement import ZONE
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.quotas import new_claim_refusals
 from kschedx.model.ecosystem.storage_drivers import MIGRATED_PROVISIONERS
+from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.simulate.store import ObjectStore
 
+RETROACTIVE_DEFAULT_MINOR: Final = 26
+"""The first release in which existing claims get a new default class, and not only new claims."""
 _PROVISIONED_PREFIX: Final = "provisioned-"
 """The start of the name of each volume that a simulation provisions."""
 
@@ -88,6 +91,25 @@ def claims_for_volume(
         for claim in snapshot.all(PersistentVolumeClaim).values()
         if not claim.spec.volume_name and _existing_volume(claim, snapshot, release, others)
     ]
+
+
+def claims_for_class(
+    item: StorageClass, snapshot: Snapshot, release: Release, *, is_new: bool
+) -> Iterator[PersistentVolumeClaim]:
+    """Yield the unbound claims that have waited for a StorageClass which was just written.
+
+    A claim without a class comes with the default class filled in. One that has named the class
+    counts only if the class `is_new`: otherwise, something else has kept it from getting a volume.
+    """
+    gives_default = item.is_default and not is_older(snapshot.version, RETROACTIVE_DEFAULT_MINOR)
+    admission = Admission(snapshot, release)
+    for claim in snapshot.all(PersistentVolumeClaim).values():
+        if claim.spec.volume_name or claim.metadata.deletion_timestamp:
+            continue
+        if claim.uses_default_class and gives_default:
+            yield admission.claim(claim)
+        elif is_new and storage_class_name(claim) == item.name:
+            yield claim
 
 
 def _immediate_volume(
