@@ -4,7 +4,7 @@ import pytest
 
 from kschedx.changes.deploy.treatments import FIELDS, Treatment
 from kschedx.model.snapshot.files.yaml_values import read_value
-from tests.changes.detection.manifests import both_reports
+from tests.changes.detection.manifests import both_reports, saved
 from tests.changes.detection.recordings import FOLDER, cluster_of, manifest_of, merged, risks_of
 
 CHANGES = read_value(str(FOLDER / "field_changes.yaml"))
@@ -22,10 +22,18 @@ def cases():
                 )
                 for field, values in group["fields"].items():
                     for number, value in enumerate(values):
-                        case = source, [*above, key or field], [value] if key else value
+                        case = source, [*above, key or field], [value] if key else value, group
                         yield pytest.param(
                             *case, id=f"{name} {'.'.join([*above[-2:], field])} {number}"
                         )
+
+
+def reports_on(item, group, folder):
+    """Return the reports of `check` and `try` on a manifest, with the objects of its group."""
+    cluster = cluster_of("1")
+    if "among" in group:
+        cluster += "-f", saved(folder, *group["among"], name="more.json")
+    return both_reports(folder, item, *group.get("with", ()), cluster=cluster)
 
 
 def test_every_simulated_field_is_changed():
@@ -42,13 +50,25 @@ def test_every_simulated_field_is_changed():
 
 
 @pytest.mark.law
-@pytest.mark.parametrize(("source", "path", "value"), list(cases()))
-def test_check_and_try_find_the_same_risks(source, path, value, tmp_path):
+@pytest.mark.parametrize(("source", "path", "value", "group"), list(cases()))
+def test_check_and_try_find_the_same_risks(source, path, value, group, tmp_path):
     item = merged(manifest_of(source), path, value)
 
-    checked, script = both_reports(tmp_path, item, cluster=cluster_of("1"))
+    checked, script = reports_on(item, group, tmp_path)
 
     verdicts = [each["assessment"]["verdict"] if each else "refused" for each in (checked, script)]
     assert verdicts[0] == verdicts[1]
     if verdicts[0] != "refused":  # kubectl then changes nothing
         assert risks_of(checked) == risks_of(script)
+
+
+@pytest.mark.parametrize("version", ["v1", "v1beta1", "v1beta2"])
+@pytest.mark.parametrize("field", ["constraints", "requests"])
+def test_fields_of_a_device_claim_decide_whether_its_user_runs(version, field, tmp_path):
+    (group,) = CHANGES[f"resource.{version}.DeviceClaim"]
+    path = [*group["at"].split("."), field]
+
+    items = (merged(group["of"][0], path, value) for value in group["fields"][field])
+    risks = [list(map(risks_of, reports_on(item, group, tmp_path))) for item in items]
+
+    assert risks == [[set(), set()], [{"stuck portal/train"}, {"stuck portal/train"}]]
