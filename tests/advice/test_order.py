@@ -285,6 +285,7 @@ FULL = {
     "preemption-refused",
     "resource-used-up",
     "room-reserved",
+    "termination-stuck",
 }
 """The diagnoses which say that the nodes that stay in the cluster have no room left."""
 TIED_TO_A_ZONE = {"volume-in-zone", "volume-unreachable"}
@@ -295,6 +296,8 @@ ONE_FOR_EACH_NODE = {"pod-to-be-apart-from", "host-port-taken", "insufficient-re
 """The causes for which a rollout needs a further node, unless its workload may be down."""
 HARDWARE = ("kubernetes.io/arch=", "kubernetes.io/os=", "accelerator=", "pool=")
 """The labels of machines that a pod cannot do without."""
+NEEDS_LARGER_MACHINE = {"reports/new-pool-with-its-size"}
+"""The cases whose pod is too large on purpose. For any other such pod, buying is not first."""
 
 
 @pytest.mark.law
@@ -313,6 +316,7 @@ def test_new_node_is_first_only_if_no_suitable_node_has_room(name: str) -> None:
         each["code"]
         for each in diagnoses
         if each["code"] not in FULL | TIED_TO_A_ZONE | KEPT_APART
+        and not (each["code"] == "pod-too-large" and name in NEEDS_LARGER_MACHINE)
         and not (each["code"] == "spread-blocked" and each["reason"].endswith("too full"))
         and not (each["code"] == "rollout-stuck" and each["facts"]["cause"] in ONE_FOR_EACH_NODE)
         and not (each["code"] == "no-matching-node" and any(k in each["reason"] for k in HARDWARE))
