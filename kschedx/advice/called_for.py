@@ -21,9 +21,9 @@ from kschedx.advice.edits.placement import AddToleration, DropNodeAffinity, Wide
 from kschedx.advice.edits.rollback import TakeBack
 from kschedx.advice.fix import Fix
 from kschedx.advice.order import corrects_mistake
+from kschedx.advice.problem import Problem
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.culprit import takes_back_culprit
-from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.diagnosis.explain.history.change import ChangeCode
 from kschedx.model.api.node import Node, Taint
 from kschedx.model.cluster.node_kinds import is_control_plane
@@ -32,7 +32,7 @@ from kschedx.model.cluster.views import ClusterView
 _CORRECTIONS: Final = (RemedyKind.CORRECT_VALUE, RemedyKind.ADD_TOLERATION)
 
 
-def is_needless_as_waiting_works(candidate: Fix, problem: ProblemFacts) -> bool:
+def is_needless_as_waiting_works(candidate: Fix, problem: Problem) -> bool:
     """Return whether the candidate is unnecessary, because the problem ends by itself.
 
     That holds only for simulated candidates that do not repair the cause.
@@ -40,7 +40,7 @@ def is_needless_as_waiting_works(candidate: Fix, problem: ProblemFacts) -> bool:
     return problem.ends_by_waiting and candidate.is_simulated and not candidate.repairs_cause
 
 
-def uses_reserved_nodes(candidate: Fix, problem: ProblemFacts) -> bool:
+def uses_reserved_nodes(candidate: Fix, problem: Problem) -> bool:
     """Return whether the candidate puts the pod on nodes that are reserved for others.
 
     Labelling a tainted node counts too, if another candidate works with labels alone.
@@ -58,7 +58,7 @@ def _works_with_labels_alone(candidate: Fix) -> bool:
     return opens_node and set(candidate.codes) == {LabelNode.code}
 
 
-def ignores_correction(candidate: Fix, problem: ProblemFacts) -> bool:
+def ignores_correction(candidate: Fix, problem: Problem) -> bool:
     """Return whether the candidate adds a node or relaxes a rule, although a correction works.
 
     A correction is another candidate that mends a wrong value, or adds a missing toleration or
@@ -89,7 +89,7 @@ def ignores_correction(candidate: Fix, problem: ProblemFacts) -> bool:
     return False
 
 
-def _tolerates_deliberate_taint(edit: Edit, problem: ProblemFacts) -> bool:
+def _tolerates_deliberate_taint(edit: Edit, problem: Problem) -> bool:
     """Return whether the edit tolerates a newly added taint, or a taint of the control plane.
 
     Such a taint is meant to keep pods away, so the missing toleration is not a mistake.
@@ -111,7 +111,7 @@ def _nodes_with_taint(taint: Taint, cluster: ClusterView) -> list[Node]:
     return [view.node for view in cluster.nodes.values() if taint in view.node.spec.taints]
 
 
-def gives_up_change(candidate: Fix, problem: ProblemFacts) -> bool:
+def gives_up_change(candidate: Fix, problem: Problem) -> bool:
     """Return whether the candidate undoes the user's change, although another fix makes it work."""
     working = list(_working_candidates(problem))
     if isinstance(candidate.edits[0], TakeBack):
@@ -128,7 +128,7 @@ def gives_up_change(candidate: Fix, problem: ProblemFacts) -> bool:
     return problem.is_refusal and can_keep_purpose and corrects_mistake(candidate)
 
 
-def gives_up_workload(candidate: Fix, problem: ProblemFacts) -> bool:
+def gives_up_workload(candidate: Fix, problem: Problem) -> bool:
     """Return whether the candidate sacrifices the workload, although another fix works.
 
     Examples are removing the workload, and taking its pods off the host network.
@@ -141,6 +141,6 @@ def gives_up_workload(candidate: Fix, problem: ProblemFacts) -> bool:
     return False
 
 
-def _working_candidates(problem: ProblemFacts) -> Iterator[Fix]:
+def _working_candidates(problem: Problem) -> Iterator[Fix]:
     """Yield the candidates that solve the whole problem, and have broken no rule so far."""
     return (other for other in problem.others if other.solves_problem and not other.rule)

@@ -12,9 +12,9 @@ from itertools import islice
 
 from kschedx.advice.fix import Fix, Relation
 from kschedx.advice.order import sort_candidates
+from kschedx.advice.problem import Problem
 from kschedx.advice.remedy_kinds import Side
 from kschedx.advice.trials.culprit import changes_taken_back
-from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.fix_rule import LESSER_RISK, NO_BETTER, NO_PLACE
 from kschedx.advice.trials.places import MAX_PER_SIDE, MAX_SHOWN
 from kschedx.advice.trials.review import Review
@@ -71,7 +71,7 @@ def _group_follow_ups(candidates: Sequence[Fix]) -> dict[int, list[Fix]]:
 
 
 def _fill_card(
-    ordered: Sequence[Fix], follow_ups: Mapping[int, list[Fix]], problem: ProblemFacts
+    ordered: Sequence[Fix], follow_ups: Mapping[int, list[Fix]], problem: Problem
 ) -> list[Fix]:
     """Return the candidates that get a place on the card, each followed by its follow-ups.
 
@@ -100,7 +100,7 @@ def _fill_card(
     return card[:MAX_SHOWN]
 
 
-def _fixes_that_undo_culprit(ordered: Sequence[Fix], problem: ProblemFacts) -> Iterator[Fix]:
+def _fixes_that_undo_culprit(ordered: Sequence[Fix], problem: Problem) -> Iterator[Fix]:
     """Yield, for each recent change that is to blame, the first candidate that undoes it."""
     covered: list[Suspect] = []
     for candidate in ordered:

@@ -10,16 +10,16 @@ from collections.abc import Sequence
 
 from kschedx.advice.edits.moves import HoldPods, MovePod
 from kschedx.advice.fix import Fix, Relation
+from kschedx.advice.problem import Problem
 from kschedx.advice.repetition import Occasion, Repetition
 from kschedx.advice.trials.culprit import pods_in_its_place, takes_back_culprit
-from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.fix_rule import NO_PLACE
 from kschedx.advice.trials.places import MAX_SHOWN
 from kschedx.base.record import replace
 from kschedx.base.work import Allowance, SearchKind
 
 
-def with_repetitions(ordered: Sequence[Fix], problem: ProblemFacts) -> list[Fix]:
+def with_repetitions(ordered: Sequence[Fix], problem: Problem) -> list[Fix]:
     """Return the candidates with their `repetition`, as far as that is worth simulating.
 
     If the first fix does not last, the first one that does is marked, and gets a place on the card.
@@ -44,7 +44,7 @@ def _is_lasting(fix: Fix) -> bool:
 
 
 def _find_repetition(
-    candidate: Fix, problem: ProblemFacts, *, could_be_lasting_fix: bool
+    candidate: Fix, problem: Problem, *, could_be_lasting_fix: bool
 ) -> Repetition | None:
     """Return whether the problem comes back after the candidate; None if that is not known.
 
@@ -78,7 +78,7 @@ def _find_repetition(
     return repetition if can_prove_lasting else None
 
 
-def _is_stuck_rollout_a_relapse(problem: ProblemFacts) -> bool:
+def _is_stuck_rollout_a_relapse(problem: Problem) -> bool:
     """Return whether a rollout that gets stuck later counts as the same problem coming back.
 
     It is a new problem if the pod was too large for any node, or another pod had taken its place.
@@ -87,7 +87,7 @@ def _is_stuck_rollout_a_relapse(problem: ProblemFacts) -> bool:
     return problem.can_be_repeated or not (is_oversized or pods_in_its_place(problem))
 
 
-def _put_lasting_fix_on_card(tested: list[Fix], problem: ProblemFacts) -> list[Fix]:
+def _put_lasting_fix_on_card(tested: list[Fix], problem: Problem) -> list[Fix]:
     """Return the fixes with the lasting one on the card. On a full card, it replaces another."""
     lasting = next((fix for fix in tested if _is_lasting(fix) and fix.rule), None)
     if lasting is None:

@@ -21,6 +21,7 @@ from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.edits.rollback import CorrectChange
 from kschedx.advice.edits.workloads import RaiseQuota
 from kschedx.advice.fix import Fix
+from kschedx.advice.problem import Problem
 from kschedx.advice.remedy_kinds import RemedyKind, Side
 from kschedx.advice.trials.culprit import (
     blamed_pods,
@@ -30,7 +31,6 @@ from kschedx.advice.trials.culprit import (
     pods_in_its_place,
     takes_back_culprit,
 )
-from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.model.api.pod import Pod
 from kschedx.replay.simulate.effect import BARE_POD
 
@@ -54,7 +54,7 @@ _TAKES_FROM_WORKLOAD: Final = (
 # rule for users.
 
 
-def _prefers_undoing_template(fix: Fix, other: Fix, problem: ProblemFacts) -> bool:
+def _prefers_undoing_template(fix: Fix, other: Fix, problem: Problem) -> bool:
     """If the pod's new template is to blame, undoing it comes before changing nodes or others."""
     suspect = problem.culprit.sole_suspect if problem.culprit else None
     undoes_revision = (
@@ -68,7 +68,7 @@ def _prefers_undoing_template(fix: Fix, other: Fix, problem: ProblemFacts) -> bo
     return disturbs_other_pods or changes_nodes or other.remedy_kind in _BUYS_MACHINES
 
 
-def _touches_only_changed_fields(edit: Edit, problem: ProblemFacts) -> bool:
+def _touches_only_changed_fields(edit: Edit, problem: Problem) -> bool:
     """Return whether an edit touches nothing but what the user's change writes into a template."""
     if problem.template_before_change is None or not isinstance(edit, PodEdit):
         return False
@@ -77,7 +77,7 @@ def _touches_only_changed_fields(edit: Edit, problem: ProblemFacts) -> bool:
     return edit.apply_to_pod(earlier) == earlier
 
 
-def _prefers_higher_priority(fix: Fix, _: Fix, problem: ProblemFacts) -> bool:
+def _prefers_higher_priority(fix: Fix, _: Fix, problem: Problem) -> bool:
     """If another pod took the place, or a DaemonSet's pod lacks room, a priority comes first.
 
     That does not hold if it needs a new class above the class of the other pod, or if the
@@ -97,14 +97,14 @@ def _prefers_higher_priority(fix: Fix, _: Fix, problem: ProblemFacts) -> bool:
     return bool(competitors) and not (is_asked_for and passes_shortage_on(fix, problem))
 
 
-def _prefers_giving_room_back(fix: Fix, other: Fix, problem: ProblemFacts) -> bool:
+def _prefers_giving_room_back(fix: Fix, other: Fix, problem: Problem) -> bool:
     """If another workload can give back room that it gained or leaves unused, nodes come later."""
     gives_back = bool(blamed_pods(problem)) and takes_back_culprit(fix, problem)
     gives_back |= LowerOtherRequest.code in fix.codes
     return gives_back and other.remedy_kind in _BUYS_MACHINES and not any(losses_of(fix, problem))
 
 
-def _prefers_strategy(fix: Fix, other: Fix, problem: ProblemFacts) -> bool:
+def _prefers_strategy(fix: Fix, other: Fix, problem: Problem) -> bool:
     """If a rollout blocks only itself, the strategy comes first, even with a short downtime.
 
     But raising a quota comes before changing the strategy.
@@ -117,7 +117,7 @@ def _prefers_strategy(fix: Fix, other: Fix, problem: ProblemFacts) -> bool:
     return problem.waits_for_old_pods and only_changes_strategy
 
 
-def _prefers_keeping_workload_intact(fix: Fix, other: Fix, problem: ProblemFacts) -> bool:
+def _prefers_keeping_workload_intact(fix: Fix, other: Fix, problem: Problem) -> bool:
     """If another object is to blame, giving up a request, a replica or a rule comes last."""
     is_victim = problem.culprit is not None and not problem.culprit.is_own
     return is_victim and _takes_from_workload(other) and not _takes_from_workload(fix)
@@ -136,7 +136,7 @@ Their docstrings are printed in docs/fixes.md.
 """
 
 
-def sort_candidates(candidates: Iterable[Fix], problem: ProblemFacts) -> list[Fix]:
+def sort_candidates(candidates: Iterable[Fix], problem: Problem) -> list[Fix]:
     """Sort by `sort_key`, and then let each of PREFERENCES move candidates forward."""
     ordered = sorted(candidates, key=lambda candidate: sort_key(candidate, problem))
     # The first preference is applied last, so that it has the last word.
@@ -151,7 +151,7 @@ def sort_candidates(candidates: Iterable[Fix], problem: ProblemFacts) -> list[Fi
     return ordered
 
 
-def sort_key(candidate: Fix, problem: ProblemFacts) -> tuple[float, ...]:
+def sort_key(candidate: Fix, problem: Problem) -> tuple[float, ...]:
     """Sort by what was asked for, by reaching the goal, by losses, by kind, and then by size."""
     if rank := _rank_by_user_intent(candidate, problem):
         return (-rank,)  # before all other keys, which start with 0 or 1
@@ -172,7 +172,7 @@ def corrects_mistake(candidate: Fix) -> bool:
     return isinstance(candidate.edits[0], CorrectChange) and candidate.edits[0].corrects_misspelling
 
 
-def _rank_by_user_intent(candidate: Fix, problem: ProblemFacts) -> int:
+def _rank_by_user_intent(candidate: Fix, problem: Problem) -> int:
     """Return 2 for a fix that the user asked for or meant, 1 for a correction, and otherwise 0.
 
     The user of the `preempt` command asks for a priority, but not for one that only moves the
@@ -187,9 +187,7 @@ def _rank_by_user_intent(candidate: Fix, problem: ProblemFacts) -> int:
     return int(corrects_mistake(candidate))
 
 
-def _places_within_reach(
-    candidate: Fix, before: Sequence[Fix], problem: ProblemFacts
-) -> Iterator[int]:
+def _places_within_reach(candidate: Fix, before: Sequence[Fix], problem: Problem) -> Iterator[int]:
     """Yield the indexes in `before` that the candidate may move forward to, the nearest first.
 
     It passes no fix of the kinds in `_NEVER_PASSED`, and none that the user asked for or meant. A

@@ -1,6 +1,6 @@
 """The steps from a problem, such as a Pending pod or a blocked drain, to its list of fixes.
 
-Each command describes its problem with a subclass of `AdviceProblem`, and calls `advise`. The
+Each command describes its problem with a subclass of `FixSearch`, and calls `advise`. The
 problem proposes candidates (possible fixes) and simulates them. `advise` drops those that break a
 rule, orders the rest, and picks up to three for the card, which is the answer that is shown by
 default. The others are "details", which only --details shows.
@@ -14,15 +14,15 @@ from kschedx.advice.fix import Fix, FixContext
 from kschedx.advice.fixes import LONGER_SEARCH, Fixes
 from kschedx.advice.lasting_fix import with_repetitions
 from kschedx.advice.order import sort_candidates
+from kschedx.advice.problem import Problem
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.rules import FIX_RULES
-from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.places import MAX_SHOWN
 from kschedx.advice.trials.review import Review
 from kschedx.base.record import Record, cached_property, replace
 
 
-class AdviceProblem(Record, dict=True):
+class FixSearch(Record, dict=True):
     """Something to find fixes for. A subclass says how to propose, simulate and describe them.
 
     It is either the cause of a Pending pod or a risk of a planned change.
@@ -34,9 +34,9 @@ class AdviceProblem(Record, dict=True):
         return MAX_SHOWN
 
     @cached_property
-    def facts(self) -> ProblemFacts:
+    def problem(self) -> Problem:
         """What the rules and the order of fixes need to know about the problem."""
-        return ProblemFacts()
+        return Problem()
 
     def propose(self, review: Review) -> Iterable[Fix]:
         """Yield candidates in any order, each with its context.
@@ -58,16 +58,16 @@ class AdviceProblem(Record, dict=True):
         return fixes
 
 
-def advise(problem: AdviceProblem) -> Fixes:
+def advise(search: FixSearch) -> Fixes:
     """Return the fixes of a problem: those for the card in their order, and then the details."""
-    review = Review(FIX_RULES, problem.facts)
-    proposed = list(problem.propose(review))
+    review = Review(FIX_RULES, search.problem)
+    proposed = list(search.propose(review))
     promising = [fix for fix in proposed if not fix.harm and review.is_worth_simulating(fix)]
     accepted = review.apply_rules(fix.context.deliver(fix) for fix in promising)
-    ordered = order_and_fill_card(accepted, review, problem.shown_count)
+    ordered = order_and_fill_card(accepted, review, search.shown_count)
 
     # The longer search runs after the card is filled, so that --all-fixes does not change the card.
-    proposed_later = list(problem.propose_more(review, promising))
+    proposed_later = list(search.propose_more(review, promising))
     accepted_later = review.apply_rules(
         fix.context.deliver(fix) for fix in proposed_later if not fix.harm
     )
@@ -88,7 +88,7 @@ def advise(problem: AdviceProblem) -> Fixes:
         limit_hit=review.limit_hit,
         moves=review.move_outcome,
     )
-    return problem.with_remarks(fixes)
+    return search.with_remarks(fixes)
 
 
 def _described(fix: Fix) -> Fix:
@@ -96,14 +96,14 @@ def _described(fix: Fix) -> Fix:
     return replace(fix.context.describe(fix), context=FixContext())
 
 
-class ManualProblem(AdviceProblem):
+class KnownFixes(FixSearch):
     """A problem that needs no search, because the caller already knows its few candidates."""
 
     candidates: Sequence[Fix | ManualStep]
-    known: ProblemFacts = ProblemFacts()
+    known: Problem = Problem()
 
     @cached_property
-    def facts(self) -> ProblemFacts:
+    def problem(self) -> Problem:
         return self.known
 
     def propose(self, review: Review) -> Iterator[Fix]:
@@ -116,4 +116,4 @@ def single_manual_fix(action: str, result: str, kind: RemedyKind = RemedyKind.CO
 
     `action` says what to do, and `result` what that should achieve.
     """
-    return advise(ManualProblem([ManualStep(action, result=result, remedy=kind)])).items[0]
+    return advise(KnownFixes([ManualStep(action, result=result, remedy=kind)])).items[0]

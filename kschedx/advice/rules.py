@@ -25,6 +25,7 @@ from kschedx.advice.edits.workloads import SetStrategy
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import LONGER_SEARCH
 from kschedx.advice.order import corrects_mistake
+from kschedx.advice.problem import Problem
 from kschedx.advice.remedies.diagnosis_steps import conditions
 from kschedx.advice.remedies.diagnosis_steps.unknown_fields import is_certain
 from kschedx.advice.remedies.fewer_replicas import caps_busy_autoscaler, shrinks_stateful_set
@@ -56,7 +57,6 @@ from kschedx.advice.trials.culprit import (
     removes_safeguard,
     takes_back_culprit,
 )
-from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.fix_rule import (
     DEEP_CUT,
     DESTROYS,
@@ -77,7 +77,7 @@ _MANY_WORKLOADS: Final = 8
 """A fix that leaves this many workloads with the same risk is partial, even if none is better."""
 
 
-def _helps_only_some(candidate: Fix, problem: ProblemFacts) -> bool:
+def _helps_only_some(candidate: Fix, problem: Problem) -> bool:
     """Return whether the candidate leaves pods or workloads with the problem.
 
     Unless it leaves very many, that counts only if another candidate solves the whole problem.
@@ -94,7 +94,7 @@ def _helps_only_some(candidate: Fix, problem: ProblemFacts) -> bool:
     return candidate.is_partial and not is_asked_for and any(working)
 
 
-def _depends_on_unknown_field(candidate: Fix, problem: ProblemFacts) -> bool:
+def _depends_on_unknown_field(candidate: Fix, problem: Problem) -> bool:
     """Return whether a field that the input lacks could keep the candidate from working."""
     evidence = problem.investigation.evidence if problem.investigation else None
     if evidence is None or not evidence.snapshot.unknown:
@@ -102,7 +102,7 @@ def _depends_on_unknown_field(candidate: Fix, problem: ProblemFacts) -> bool:
     return not is_certain(candidate, evidence)
 
 
-def _runs_exclusive_app_twice(candidate: Fix, problem: ProblemFacts) -> bool:
+def _runs_exclusive_app_twice(candidate: Fix, problem: Problem) -> bool:
     """Return whether the candidate adds a pod to a workload that must have its volume to itself.
 
     A surge in a rollout does that, and so does an extra replica for a drain.
@@ -116,7 +116,7 @@ def _runs_exclusive_app_twice(candidate: Fix, problem: ProblemFacts) -> bool:
     return False
 
 
-def _repeats_correction(candidate: Fix, problem: ProblemFacts) -> bool:
+def _repeats_correction(candidate: Fix, problem: Problem) -> bool:
     """Return whether the candidate is a correction, and another corrects the change itself."""
     if corrects_mistake(candidate):
         return False
@@ -143,7 +143,7 @@ def _written_fields(step: Step) -> tuple[object, ...]:
     return target, {operation["path"]: operation.get("value") for operation in writes}
 
 
-def _works_around_mistake(candidate: Fix, problem: ProblemFacts) -> bool:
+def _works_around_mistake(candidate: Fix, problem: Problem) -> bool:
     """Return whether the candidate accommodates a wrong value that another fix corrects.
 
     An example is giving a node the misspelt label that the pod selects.
@@ -172,13 +172,13 @@ def _provides_value(edit: Edit) -> bool:
     return isinstance(edit, LabelNode | LabelNodes)
 
 
-def _only_inspects_refusal(candidate: Fix, problem: ProblemFacts) -> bool:
+def _only_inspects_refusal(candidate: Fix, problem: Problem) -> bool:
     """Return whether the API server refuses the change, and the candidate changes nothing."""
     step = candidate.manual_step
     return problem.is_refusal and step is not None and not step.changes
 
 
-def has_needless_edit(candidate: Fix, problem: ProblemFacts) -> bool:
+def has_needless_edit(candidate: Fix, problem: Problem) -> bool:
     """Return whether another candidate is as good with only some of this candidate's edits."""
     for other in problem.others:
         if len(other.edits) >= len(candidate.edits):
@@ -190,7 +190,7 @@ def has_needless_edit(candidate: Fix, problem: ProblemFacts) -> bool:
     return False
 
 
-def _is_mildest_raised_limit(candidate: Fix, problem: ProblemFacts) -> bool:
+def _is_mildest_raised_limit(candidate: Fix, problem: Problem) -> bool:
     """Return whether the candidate raises the limit that is the cause, and no repair is milder.
 
     Users raise a full quota anyway, so they need to see the harm of that.
@@ -206,7 +206,7 @@ def _is_mildest_raised_limit(candidate: Fix, problem: ProblemFacts) -> bool:
     )
 
 
-def _is_last_resort(candidate: Fix, problem: ProblemFacts) -> bool:
+def _is_last_resort(candidate: Fix, problem: Problem) -> bool:
     """Return whether the candidate leaves a workload short of pods, or loses data.
 
     Downtime counts too, if the simulation could not tell whether the candidate helps.

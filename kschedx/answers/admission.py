@@ -242,9 +242,9 @@ class Admissions:
             row = Row(Label.WHY, f"{more_wait} for the same reason")
             explanation = replace(explanation, diagnosis=explanation.diagnosis.with_rows(row))
         if with_fixes and not evidence.pending and not isinstance(diagnosis, Admitted):
-            from kschedx.advice.problems.admission import AdmissionProblem
+            from kschedx.advice.searches.admission import AdmissionSearch
 
-            fixes = advise(AdmissionProblem(evidence, diagnosis, explanation.diagnosis.leads))
+            fixes = advise(AdmissionSearch(evidence, diagnosis, explanation.diagnosis.leads))
             fixes = replace(fixes, shows_all=all_fixes)
             explanation = replace(
                 explanation,

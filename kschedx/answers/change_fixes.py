@@ -5,7 +5,7 @@ one more replica. The search itself is in `kschedx.advice`.
 """
 
 from kschedx.advice.pipeline import advise
-from kschedx.advice.problems.change_fixes import ChangeFixes
+from kschedx.advice.searches.change_fixes import ChangeFixes
 from kschedx.changes.detection.result import ChangeResult
 
 
@@ -17,6 +17,6 @@ def search_change_fixes(result: ChangeResult, *, wants_all: bool) -> ChangeFixes
     if not result.assessment.risks:
         return ChangeFixes()
     # The import is local, so that a change without a risk does not pay for loading the search.
-    from kschedx.advice.problems.risk import RiskProblem
+    from kschedx.advice.searches.risk import ChangeSearch
 
-    return ChangeFixes.of(advise(RiskProblem.of_change(result, wants_all=wants_all)))
+    return ChangeFixes.of(advise(ChangeSearch.of_change(result, wants_all=wants_all)))

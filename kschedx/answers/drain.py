@@ -8,8 +8,8 @@ orders are simulated, and the report describes the worst one.
 from collections.abc import Iterable, Iterator, Sequence
 
 from kschedx.advice.edits.drains import not_cordoned
-from kschedx.advice.problems.change_fixes import ChangeFixes
 from kschedx.advice.remedies.drains.manual import stuck_drain_check
+from kschedx.advice.searches.change_fixes import ChangeFixes
 from kschedx.answers.assessed_with_use import assess_with_pod_metrics
 from kschedx.answers.change_fixes import search_change_fixes
 from kschedx.answers.limited import with_work_limit

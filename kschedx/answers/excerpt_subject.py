@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from kschedx.advice.edits.manual import reading_step
-from kschedx.advice.pipeline import ManualProblem, advise
+from kschedx.advice.pipeline import KnownFixes, advise
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_few_names, noun_and_names
 from kschedx.diagnosis.explain.reported.recorded import quoted_reason
@@ -95,7 +95,7 @@ def with_rest_of_excerpt(
         command,
         look_for="FailedScheduling and FailedCreate",
     )
-    report = replace(report, next_steps=advise(ManualProblem([step])))
+    report = replace(report, next_steps=advise(KnownFixes([step])))
     return report if target else _with_node_states(report, cluster)
 
 

@@ -12,7 +12,7 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from kschedx.advice.problems.risk import first_fix
+from kschedx.advice.searches.risk import first_fix
 from kschedx.answers.failure import outcome_of_failure
 from kschedx.answers.limited import work_limit_for
 from kschedx.base.record import Record, replace

@@ -13,7 +13,7 @@ from contextlib import suppress
 from typing import Final
 
 from kschedx.advice.fix import Fix
-from kschedx.advice.problems.shared_pods import MAX_PODS_TO_SIMULATE, for_all_workloads
+from kschedx.advice.searches.shared_pods import MAX_PODS_TO_SIMULATE, for_all_workloads
 from kschedx.answers.overview_remedies import pods_of_row
 from kschedx.answers.replay import AllReplays
 from kschedx.base.errors import KschedxError

@@ -14,9 +14,9 @@ from typing import Final
 
 from kschedx.advice.edits.edit import Edits, Wording
 from kschedx.advice.fix import Fix
-from kschedx.advice.pipeline import ManualProblem, advise
-from kschedx.advice.problems.shared_pods import SharedProblem
+from kschedx.advice.pipeline import KnownFixes, advise
 from kschedx.advice.remedies.diagnosis_steps.proposals import Proposals
+from kschedx.advice.searches.shared_pods import SharedPodsSearch
 from kschedx.answers.replay import AllReplays
 from kschedx.base.record import replace
 from kschedx.diagnosis.explain.forecasts.outlook import simulated_outlook
@@ -71,9 +71,7 @@ def _with_remedy(row: OverviewRow, replays: AllReplays) -> OverviewRow:
         # Partial input, such as pasted text, allows no simulation. Only manual advice is possible.
         investigation = investigate(replays.of(pods[0]).evidence(pods[0]))
         manual_steps = Proposals(investigation).manual_steps
-        fixes = advise(
-            ManualProblem([step for step in manual_steps if not step.asks_for_more_input])
-        )
+        fixes = advise(KnownFixes([step for step in manual_steps if not step.asks_for_more_input]))
         return replace(row, fix_for_all=next(iter(fixes.items), None))
     if all(each.recovers for each in row.explanations) and len(row.owners) == 1:
         return replace(row, forecast=Forecast(explanation.diagnosis.outlook, ()))
@@ -137,8 +135,8 @@ def _fix_for_all(row: OverviewRow, pods: Sequence[Pod], replays: AllReplays) -> 
     if not can_search or is_one_computer(cluster):
         return None
     may_move_pods = not row.placed_count
-    problem = SharedProblem(pods, cluster, scheduler, replay.outcomes, may_move_pods)
-    return next(iter(advise(problem).items), None)
+    search = SharedPodsSearch(pods, cluster, scheduler, replay.outcomes, may_move_pods)
+    return next(iter(advise(search).items), None)
 
 
 def _simulate(edits: Edits, pods: Sequence[Pod], replays: AllReplays) -> Outcome | None:

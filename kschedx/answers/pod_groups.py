@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from typing import Self
 
 from kschedx.advice.kubectl import checks
-from kschedx.advice.pipeline import ManualProblem, advise
+from kschedx.advice.pipeline import KnownFixes, advise
 from kschedx.advice.remedies.diagnosis_steps.scheduler.volcano import gang_step
 from kschedx.answers.limited import with_work_limit
 from kschedx.answers.replay import AllReplays
@@ -146,15 +146,15 @@ def _why_group(
     fixes = None
     # A group that waits for Volcano itself or for terminating pods gets advice without a search.
     if question.with_fixes and (step := gang_step(explanation)):
-        fixes = advise(ManualProblem([step]))
+        fixes = advise(KnownFixes([step]))
     elif question.with_fixes and explanation.state.finding:  # The group is blocked.
-        from kschedx.advice.problems.solver import SolverProblem
         from kschedx.advice.remedies.queues.pod_groups import GroupSolver
+        from kschedx.advice.searches.solver import SolverSearch
         from kschedx.advice.wording.fixes import wording_for
 
         solver = GroupSolver(batch.groups[key], batch, cluster, scheduler, session.setup.server)
         fixes = replace(
-            advise(SolverProblem(solver.solve, wording_for(solver.pending_pod(), cluster))),
+            advise(SolverSearch(solver.solve, wording_for(solver.pending_pod(), cluster))),
             shows_all=question.all_fixes,
         )
         fixes = fixes.with_check_if_empty(

@@ -16,9 +16,9 @@ from kschedx.advice.edits.priority import RaisePriority, priority_edit
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import Fixes
 from kschedx.advice.pipeline import advise
-from kschedx.advice.problems.pod import PodProblem
+from kschedx.advice.problem import Problem
+from kschedx.advice.searches.pod import PodSearch
 from kschedx.advice.trials.culprit import workloads_left_short
-from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.answers.limited import with_work_limit
 from kschedx.answers.preempt_rows import with_preempt_rows
 from kschedx.answers.priority_trials import PriorityTrials
@@ -107,8 +107,8 @@ def preempt(snapshot: Snapshot, question: PreemptQuestion, setup: Setup) -> Pree
     if not (assumed or attempt.winners or report.on_node):
         report = replace(report, outlook=explanation.diagnosis.outlook)
     if (outcome := report.outcome_of_evictions) is not None:
-        facts = ProblemFacts(cluster=trials.cluster, culprit=investigation.culprit)
-        report = replace(report, left_short=tuple(workloads_left_short(outcome.effects, facts)))
+        problem = Problem(cluster=trials.cluster, culprit=investigation.culprit)
+        report = replace(report, left_short=tuple(workloads_left_short(outcome.effects, problem)))
     report = with_preempt_rows(report, explanation, Wording(trials.cluster, pod.namespace, pod))
     report = replace(report, rows=in_label_order((*report.rows, *setup.doubt_rows(snapshot))))
     if not with_fixes or (assumed is None and investigation.recovers):
@@ -121,15 +121,15 @@ def preempt(snapshot: Snapshot, question: PreemptQuestion, setup: Setup) -> Pree
     priority_fix = None
     if offered_priority and offered_priority.class_name != pod.spec.priority_class_name:
         priority_fix = _priority_fix(offered_priority, report, trials)
-    problem = PodProblem(
+    search = PodSearch(
         investigation,
         trials.replay.scheduler,
         priority_fix=priority_fix,
         names_victims=report.is_class_assumed,
     )
-    fixes = advise(problem)
+    fixes = advise(search)
     # `replays` counts the edits that were tried. An empty `Fixes()` stands for "nothing was tried".
-    has_answer = fixes.items or fixes.replays or problem.is_searched
+    has_answer = fixes.items or fixes.replays or search.is_searched
     return replace(report, fixes=fixes if has_answer else Fixes())
 
 

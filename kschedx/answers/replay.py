@@ -15,9 +15,9 @@ from typing import TYPE_CHECKING, Final, TypeVar
 
 from kschedx.advice.fixes import Fixes
 from kschedx.advice.pipeline import advise
-from kschedx.advice.problems.pod import PodProblem
 from kschedx.advice.remedies.autoscaler.pools import pool_fixes, with_pool_fixes
 from kschedx.advice.remedies.node_search.search import find_manual_deletion
+from kschedx.advice.searches.pod import PodSearch
 from kschedx.advice.trials.outcomes import OutcomeSimulator, shared_outcomes
 from kschedx.answers.setup import Setup, control_plane
 from kschedx.answers.unknown_fields import drop_unproven_results
@@ -126,10 +126,10 @@ class Replay:
         if investigation.recovers and not all_fixes:  # --all-fixes may show how to save the wait
             return replace(explanation, fixes=Fixes())
         evidence = investigation.evidence
-        problem = PodProblem(investigation, self.scheduler, all_fixes, only_shown)
-        advised = advise(problem)
+        search = PodSearch(investigation, self.scheduler, all_fixes, only_shown)
+        advised = advise(search)
         # None means that no search was made, as opposed to a search that found nothing.
-        fixes = advised if advised.items or advised.replays or problem.is_searched else None
+        fixes = advised if advised.items or advised.replays or search.is_searched else None
         scale_up = explanation.scale_up and with_pool_fixes(
             explanation.scale_up, pool_fixes(evidence)
         )

@@ -11,7 +11,7 @@ from functools import partial
 from operator import attrgetter
 from typing import Final
 
-from kschedx.advice.problems.change_fixes import ChangeFixes
+from kschedx.advice.searches.change_fixes import ChangeFixes
 from kschedx.answers.assessed_with_use import assess_with_pod_metrics
 from kschedx.answers.drain import DrainPlan, drain_report, drain_with_fixes
 from kschedx.answers.limited import with_work_limit
@@ -121,7 +121,7 @@ def try_script(
     # A doubt is something that could not be checked. It may have a fix if it names objects.
     if assessment.risks or any(doubt.objects for doubt in assessment.doubts):
         # The import is local, so that a harmless script does not pay for loading the search.
-        from kschedx.advice.problems.script import script_fixes
+        from kschedx.advice.searches.script import script_fixes
 
         fixes = script_fixes(result, run, wants_all=options.all_fixes)
     fix_rows = *fixes.rows, *filter(None, [fixes.later_obstacle])

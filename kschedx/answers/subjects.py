@@ -13,7 +13,7 @@ from functools import partial
 from typing import Final
 
 from kschedx.advice.fixes import Fixes
-from kschedx.advice.pipeline import ManualProblem, advise
+from kschedx.advice.pipeline import KnownFixes, advise
 from kschedx.advice.remedies.diagnosis_steps.proposals import Proposals
 from kschedx.answers.replay import AllReplays
 from kschedx.answers.resource_pods import ResourcePods
@@ -218,12 +218,12 @@ def with_tested_fixes(
     explained: ExplainedWorkload, investigation: Investigation, replays: AllReplays
 ) -> ExplainedWorkload:
     """Return the explanation with fixes for the workload itself, found by simulations."""
-    from kschedx.advice.problems.workload import WorkloadProblem
+    from kschedx.advice.searches.workload import WorkloadSearch
 
-    problem = WorkloadProblem(
+    search = WorkloadSearch(
         investigation, partial(control_plane_of, replays.setup, replays.snapshot)
     )
-    return replace(explained, fixes=advise(problem))
+    return replace(explained, fixes=advise(search))
 
 
 def _only_blames_change(lead: Lead) -> bool:
@@ -250,7 +250,7 @@ def _build_explanation(
     return ExplainedWorkload(
         *(getattr(subject.state, name) for name in WorkloadState.__struct_fields__),
         diagnosis=ReportedDiagnosis.of(investigation),
-        fixes=advise(ManualProblem(Proposals(investigation).manual_steps)),
+        fixes=advise(KnownFixes(Proposals(investigation).manual_steps)),
         is_fault=is_fault,
     )
 

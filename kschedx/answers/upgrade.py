@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 
 from kschedx.advice.kubectl import checks
-from kschedx.advice.problems.change_fixes import ChangeFixes
+from kschedx.advice.searches.change_fixes import ChangeFixes
 from kschedx.answers.assessed_with_use import assess_with_pod_metrics
 from kschedx.answers.change_fixes import search_change_fixes
 from kschedx.answers.limited import with_work_limit

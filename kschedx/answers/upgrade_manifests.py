@@ -11,9 +11,9 @@ is new, and its `rollable` is None for a kind without rollouts.
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from kschedx.advice.fix import Fix
-from kschedx.advice.problems.refusal_message import refusal_message
 from kschedx.advice.remedies.corrections.refused_fields import refusals_with_fixes
 from kschedx.advice.remedies.manifest_steps import step_against_replicas_reset
+from kschedx.advice.searches.refusal_message import refusal_message
 from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
 from kschedx.answers.upgrade_list import report_not_simulated, simulate_together

@@ -9,7 +9,7 @@ resource, and its `members` are their direct owners, usually StatefulSets.
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 
-from kschedx.advice.problems.refusal_message import refusal_message
+from kschedx.advice.searches.refusal_message import refusal_message
 from kschedx.answers.resource_pods import find_resource
 from kschedx.answers.setup import Setup
 from kschedx.answers.targets import find_pod_or_workload_of_kind

@@ -14,8 +14,8 @@ from collections.abc import Callable, Iterator, Sequence
 from itertools import chain, islice
 from typing import Any, Final
 
-from kschedx.advice.problems.change_fixes import ChangeFixes
-from kschedx.advice.problems.origin_search import OriginSearch
+from kschedx.advice.searches.change_fixes import ChangeFixes
+from kschedx.advice.searches.origin_cache import OriginCache
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.plan import ApplyPlan, ManifestChange
 from kschedx.changes.deploy.manifests.planning import plan_apply
@@ -96,11 +96,11 @@ def _make_findings(
     issues = with_origins(result, applied)
     if not (with_fixes and any(issue.objects for issue in issues)):
         return [finding_of(*group) for group in group_by_origin(issues)]
-    from kschedx.advice.problems.manifests import with_corrected_origins  # rarely needed
+    from kschedx.advice.searches.manifests import with_corrected_origins  # rarely needed
 
     # Look for mistakes in the manifests, such as a typo, whose correction removes an issue.
     issues_with_corrections = with_corrected_origins(result, applied.plan, issues)
-    shared_search = OriginSearch(applied)
+    shared_search = OriginCache(applied)
     search_by_issue = {
         id(issue): FindingSearch(shared_search, corrected)
         for issue, corrected in issues_with_corrections
@@ -124,7 +124,7 @@ def add_fixes(finding: Finding, *, lacks_node: bool = False) -> Finding:
         # A quota or a level of Pod Security is never assumed, but comes from the manifests.
         is_cluster_assumed = False
     if finding.facts or corrected or lacks_node:
-        from kschedx.advice.problems.origin import corrected_values, fixes_for_origin  # slow
+        from kschedx.advice.searches.origin import corrected_values, fixes_for_origin  # slow
 
         advice = fixes_for_origin(
             finding, search, corrected, is_cluster_assumed=is_cluster_assumed, lacks_node=lacks_node

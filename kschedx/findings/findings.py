@@ -31,8 +31,8 @@ from kschedx.model.snapshot.snapshot import Source
 from kschedx.replay.simulate.effect import LastingLoss, lasting_losses
 
 if TYPE_CHECKING:
-    from kschedx.advice.problems.origin_search import OriginSearch
     from kschedx.advice.remedies.corrections.corrected import CorrectionResult
+    from kschedx.advice.searches.origin_cache import OriginCache
 
 
 class Severity(StrEnum):
@@ -107,7 +107,7 @@ class FindingTextMixin:
 class FindingSearch(Record, eq=False):
     """The data from which the fixes of one finding can be searched for later."""
 
-    shared: OriginSearch
+    shared: OriginCache
     """The simulations that the searches for all findings of one apply share."""
     corrected: CorrectionResult | None
     """The corrections that were tried, if a mistake in the manifests is the cause; else None."""

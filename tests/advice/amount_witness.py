@@ -7,13 +7,13 @@ from unittest import mock
 
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.fix import Fix
-from kschedx.advice.problems.admission import _InQueue
 from kschedx.advice.remedies.drains.edits import CountBudgetInPods
 from kschedx.advice.remedies.queues.kueue import AdmissionSolver
 from kschedx.advice.remedies.queues.kueue_changes import QueueingChange
 from kschedx.advice.remedies.queues.pod_groups import GroupSolver
 from kschedx.advice.remedies.refusal_search import RefusalSolver
-from kschedx.advice.trials.goal import Goal
+from kschedx.advice.searches.admission import _InQueue
+from kschedx.advice.trials.goal import GoalSearch
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.wording import fixes as advice
 from kschedx.base.record import replace
@@ -77,7 +77,7 @@ class Witness:
         with (
             noting(advice, "_describe_edits", worded),
             noting(OutcomeSimulator, "of", of_pod),
-            noting(Goal, "tested", of_change),
+            noting(GoalSearch, "tested", of_change),
             noting(RefusalSolver, "_tested", of_refusal),
             noting(GroupSolver, "_session_with", of_gang),
             noting(AdmissionSolver, "_try", of_kueue),

@@ -3,8 +3,8 @@
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import Fixes
 from kschedx.advice.pipeline import advise
-from kschedx.advice.problems.solver import SolverProblem
 from kschedx.advice.remedies.node_search.search import Hints, solve_pod, solve_pod_further
+from kschedx.advice.searches.solver import SolverSearch
 from kschedx.advice.wording.fixes import wording_for
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.rows.row import Label
@@ -51,4 +51,4 @@ def fixes_for_pod(
             )
         return found
 
-    return advise(SolverProblem(solve, wording_for(attempt.pod.pod, cluster)))
+    return advise(SolverSearch(solve, wording_for(attempt.pod.pod, cluster)))

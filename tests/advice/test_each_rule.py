@@ -17,11 +17,11 @@ from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.edits.workloads import SetStrategy
 from kschedx.advice.fix import Fix, FixContext
 from kschedx.advice.fixes import Fixes
-from kschedx.advice.pipeline import ManualProblem, advise
+from kschedx.advice.pipeline import KnownFixes, advise
+from kschedx.advice.problem import Problem
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.rules import FIX_RULES
 from kschedx.advice.trial import Proof
-from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.base.record import replace
 from tests import builders
 from tests.advice.cards import of_cell, of_release, why
@@ -63,7 +63,7 @@ def pasted(name):
 def beside_new_node(*candidates, **facts):
     """Return a problem that has these candidates, and a harmless one that reaches the goal."""
     known = [*candidates, option(RemedyKind.GROW_POOL)]
-    return lambda: advise(ManualProblem(known, ProblemFacts(**facts)))
+    return lambda: advise(KnownFixes(known, Problem(**facts)))
 
 
 def bare_pod_older_than_its_quota():
@@ -189,7 +189,7 @@ CASES = {
         beside_new_node(STRATEGY.with_delivery(is_undone_by_helm=True)), "set-strategy"
     ),
     "other-order": Case(
-        lambda: advise(ManualProblem([replace(STRATEGY, context=Racy())])), "set-strategy"
+        lambda: advise(KnownFixes([replace(STRATEGY, context=Racy())])), "set-strategy"
     ),
     "respects-a-choice": Case(cell("try", "harmless.recreate"), "start-new-pods-first"),
     "keeps-the-purpose": Case(change("key-that-a-new-secret-lacks"), "provide-keys"),
@@ -199,7 +199,7 @@ CASES = {
     "same-result": Case(cell("why", "lost-toleration.recreate"), "put-fields-back"),
     "corrected-in-change": Case(cell("try", "selector-typo.cronjob"), "correct-node-label"),
     "answers-a-refusal": Case(
-        lambda: advise(ManualProblem([LOOK], ProblemFacts(is_refusal=True))), "manual-step"
+        lambda: advise(KnownFixes([LOOK], Problem(is_refusal=True))), "manual-step"
     ),
     "needless-edit": Case(
         recorded("reports/surge-pod-anti-affinity-on-one-node"), "prefer-anti-affinity+set-strategy"

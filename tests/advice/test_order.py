@@ -9,9 +9,9 @@ from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.edit import Edit
 from kschedx.advice.fix import Fix, Relation
 from kschedx.advice.order import sort_key
-from kschedx.advice.pipeline import ManualProblem, advise
+from kschedx.advice.pipeline import KnownFixes, advise
+from kschedx.advice.problem import Problem
 from kschedx.advice.remedy_kinds import RemedyKind as Kind
-from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.places import would_be_shown
 from kschedx.base.record import replace
 from kschedx.diagnosis.rows.outcomes import Dip
@@ -67,7 +67,7 @@ BEFORE = {
 
 @pytest.mark.parametrize(("first", "second"), BEFORE.values(), ids=BEFORE)
 def test_key(first, second):
-    assert sort_key(first, ProblemFacts()) < sort_key(second, ProblemFacts())
+    assert sort_key(first, Problem()) < sort_key(second, Problem())
 
 
 QUOTA, UNCORDON, POOL = map(option, (Kind.RAISE_LIMIT, Kind.UNCORDON, Kind.GROW_POOL))
@@ -97,7 +97,7 @@ CUTS = {
 def test_cut(fixes, shown, details):
     losers = [(fix.edits, rule) for rule, fix in details.items()]
 
-    found = [(fix.edits, fix.rule) for fix in advise(ManualProblem(fixes)).items]
+    found = [(fix.edits, fix.rule) for fix in advise(KnownFixes(fixes)).items]
 
     assert found == [*((fix.edits, "") for fix in shown), *losers]
 

@@ -9,7 +9,7 @@ import pytest
 from kschedx.advice import pipeline
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.fix import Fix, FixContext
-from kschedx.advice.pipeline import ManualProblem, advise
+from kschedx.advice.pipeline import KnownFixes, advise
 from kschedx.advice.trials.review import Review
 from tests.advice.cards import of_cell
 from tests.changes.detection.changes import CHANGES
@@ -25,19 +25,19 @@ FAMILIES = "cases incidents autoscaler kueue reports rollouts volcano verdicts s
 
 @pytest.fixture
 def calls(monkeypatch):
-    """For each call of `advise`, the classes of the problems that are open, the innermost first.
+    """For each call of `advise`, the classes of the searches that are open, the innermost first.
 
     Callers import `advise` by its name, so the test watches for the Review that each call makes.
     """
     seen = []
 
     def new_review(*arguments):
-        problems, frame = [], inspect.currentframe()
+        searches, frame = [], inspect.currentframe()
         while frame is not None:
             if frame.f_code is advise.__code__:
-                problems.append(type(frame.f_locals["problem"]).__name__)
+                searches.append(type(frame.f_locals["search"]).__name__)
             frame = frame.f_back
-        seen.append(problems)
+        seen.append(searches)
         return Review(*arguments)
 
     monkeypatch.setattr(pipeline, "Review", new_review)
@@ -46,7 +46,7 @@ def calls(monkeypatch):
 
 def nested(calls):
     assert calls
-    return [problems for problems in calls if len(problems) > 1]
+    return [searches for searches in calls if len(searches) > 1]
 
 
 @pytest.fixture(scope="module")
@@ -55,13 +55,13 @@ def questions(tmp_path_factory):
 
 
 def test_a_nested_call_would_be_seen(calls):
-    class OuterProblem(ManualProblem):
+    class OuterSearch(KnownFixes):
         def propose(self, review):
-            return advise(ManualProblem(())).items
+            return advise(KnownFixes(())).items
 
-    advise(OuterProblem(()))
+    advise(OuterSearch(()))
 
-    assert nested(calls) == [["ManualProblem", "OuterProblem"]]
+    assert nested(calls) == [["KnownFixes", "OuterSearch"]]
 
 
 @pytest.mark.law
@@ -73,9 +73,9 @@ def test_no_advise_runs_inside_another_for_recorded_questions(part, questions, c
             with mock.patch("sys.stdin", stdin), shared_reading():
                 ask(*question.arguments)
 
-            assert all(len(problems) == 1 for problems in calls), name
+            assert all(len(searches) == 1 for searches in calls), name
 
-    assert {"RiskProblem", "CorrectedProblem"} <= {problems[0] for problems in calls}
+    assert {"ChangeSearch", "SearchWithCorrections"} <= {searches[0] for searches in calls}
 
 
 def test_no_advise_runs_inside_another_in_check(calls):
@@ -101,7 +101,7 @@ def test_no_advise_runs_inside_another_for_helm(value, calls, tmp_path, monkeypa
 
     ask("try", "-f", "cluster.yaml", "-n", "prod", f"helm install web app --set {value}")
 
-    assert ["HelmProblem"] in calls
+    assert ["HelmSearch"] in calls
     assert nested(calls) == []
 
 
@@ -109,6 +109,6 @@ def test_a_finished_fix_holds_no_simulation():
     class Simulating(FixContext):
         pass
 
-    (fix,) = advise(ManualProblem([Fix((ManualStep("Wait"),), context=Simulating())])).items
+    (fix,) = advise(KnownFixes([Fix((ManualStep("Wait"),), context=Simulating())])).items
 
     assert type(fix.context) is FixContext

@@ -8,8 +8,8 @@ from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.moves import HoldPods
 from kschedx.advice.fix import Fix, FixContext
 from kschedx.advice.lasting_fix import with_repetitions
+from kschedx.advice.problem import Problem
 from kschedx.advice.repetition import Occasion, Repetition
-from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.answers.setup import control_plane_of
 from kschedx.model.api.pod import Pod
@@ -80,7 +80,7 @@ def test_lasting_fix_gets_a_place_only_if_it_is_called_for(rule, card):
         outcome = Outcome(ObjectName("Deployment", "default", "web"), 1, 1, 0, 0, 1, 1)
         return Fix((ManualStep(name),), context=Repeated(), rule=rule).with_outcome(outcome)
 
-    found = with_repetitions([*map(fix, "abc"), fix("d", rule)], ProblemFacts(can_be_repeated=True))
+    found = with_repetitions([*map(fix, "abc"), fix("d", rule)], Problem(can_be_repeated=True))
 
     assert "".join(each.manual_step.action for each in found if not each.rule) == card
 

@@ -16,10 +16,10 @@ from kschedx.advice.edits.rollback import ScaleBack
 from kschedx.advice.edits.workloads import RaiseQuota, SetStrategy
 from kschedx.advice.fix import Fix, Relation
 from kschedx.advice.order import sort_candidates
+from kschedx.advice.problem import Problem
 from kschedx.advice.remedy_kinds import RemedyKind as Kind
 from kschedx.advice.rules import FIX_RULES, REASON_BY_RULE
 from kschedx.advice.trial import Proof, Trial
-from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.review import Review
 from kschedx.base.record import replace
 from kschedx.diagnosis.explain.history.change import ChangeCode, RecentChange, Suspect
@@ -40,7 +40,7 @@ from tests.replay.simulate.clusters import (
 
 SNAPSHOT = cluster(after_deadlock(), stateful_set("web", "3", ""))
 PODS = SNAPSHOT.all(Pod)
-PLAIN = ProblemFacts(cluster=replay(SNAPSHOT).cluster, pod=PODS["default/web-0"])
+PLAIN = Problem(cluster=replay(SNAPSHOT).cluster, pod=PODS["default/web-0"])
 TIED = replace(PLAIN, pod=PODS["default/db-0"])
 TAKER = PODS["default/etl-a"]
 
@@ -111,7 +111,7 @@ def with_recreate(*, read_only):
     volume = {"name": "data", "persistentVolumeClaim": {"claimName": "data", "readOnly": read_only}}
     strategy = {"strategy": {"type": "Recreate"}}
     items = deployment("web", "1", "n1", workload_spec=strategy, volumes=[volume])
-    return ProblemFacts(workload=workload(cluster(items), "deploy/web"))
+    return Problem(workload=workload(cluster(items), "deploy/web"))
 
 
 @pytest.mark.parametrize(
@@ -146,7 +146,7 @@ def test_node_gets_no_label_for_a_misspelt_value():
 def test_refusal_is_not_answered_with_another_command():
     look = Fix.of_manual_step(ManualStep("Look at the pods", changes=False))
 
-    assert rule_against(look, ProblemFacts(is_refusal=True)) == "answers-a-refusal"
+    assert rule_against(look, Problem(is_refusal=True)) == "answers-a-refusal"
     assert rule_against(look) == ""
 
 

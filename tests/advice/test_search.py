@@ -16,7 +16,7 @@ class Table(Solver[ProposedEdits]):
     def __init__(self, *starts, outcomes=None):
         self.starts, self.outcomes, self.replayed = starts, outcomes or {}, []
 
-    def trials(self):
+    def proposals(self):
         return map(ProposedEdits, self.starts)
 
     def replay(self, trial):

@@ -17,9 +17,9 @@ from tests.questions import ask
 COLOUR = re.compile(r"\x1b\[[0-9;]*m")
 ENDLESS_SEARCH = """
 import time
-from kschedx.advice.problems.pod import PodProblem
+from kschedx.advice.searches.pod import PodSearch
 from kschedx.cli.main import run_and_exit
-PodProblem.propose = lambda *_, **__: [time.sleep(0.1) for _ in range(600)]
+PodSearch.propose = lambda *_, **__: [time.sleep(0.1) for _ in range(600)]
 run_and_exit()
 """
 

@@ -8,7 +8,7 @@ import pytest
 
 from benchmarks.clusters import every_node
 from benchmarks.clusters.objects import apart, node, node_name, pod, pod_spec, running, write_list
-from kschedx.advice.problems.pod import PodProblem
+from kschedx.advice.searches.pod import PodSearch
 from kschedx.advice.trials.review import Review
 from kschedx.base import work
 from kschedx.cli.main import run
@@ -89,10 +89,10 @@ def test_fix_is_not_shown_if_other_pods_take_the_freed_capacity(
 def test_fixes_are_searched_only_for_the_pods_that_are_shown(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    path, searched, search = tmp_path / "cluster.json", [], PodProblem.propose
+    path, searched, search = tmp_path / "cluster.json", [], PodSearch.propose
     write_list(path, reversed(list(every_node.cluster(nodes=40, full=True))))
 
-    def record(self: PodProblem, review: Review) -> object:
+    def record(self: PodSearch, review: Review) -> object:
         searched.append(self.evidence.pod.name)
         return search(self, review)
 
@@ -102,7 +102,7 @@ def test_fixes_are_searched_only_for_the_pods_that_are_shown(
         return explanation["fixes"]
 
     of_pod = fixes("agent-0")
-    monkeypatch.setattr(PodProblem, "propose", record)
+    monkeypatch.setattr(PodSearch, "propose", record)
 
     assert fixes("ds/agent") == of_pod
     assert searched == ["agent-0"]  # of four

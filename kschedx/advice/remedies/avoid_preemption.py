@@ -2,8 +2,8 @@
 
 The preempting workload may request less or get a PriorityClass that never preempts. The cluster may
 get more room, or the victim a higher priority. This is a remedy: it only yields proposals. The
-`Goal` is to remove the risk for the victim, and the caller simulates the change again with each
-proposal.
+`GoalSearch` is to remove the risk for the victim, and the caller simulates the change again with
+each proposal.
 """
 
 from collections.abc import Iterator
@@ -18,8 +18,8 @@ from kschedx.advice.remedies.new_nodes import remedy as new_nodes
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedies.stop_old_pod_first import strategies_without_surge
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.trials.goal import Goal
-from kschedx.advice.trials.incident import Proposal
+from kschedx.advice.trials.goal import GoalSearch
+from kschedx.advice.trials.remedy_search import Proposal
 from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import replace
 from kschedx.changes.detection.detectors.availability import preemptors_of
@@ -71,7 +71,7 @@ class NeverPreempt(RaisePriority):
         )
 
 
-def propose_against_preemption(goal: Goal) -> Iterator[Proposal]:
+def propose_against_preemption(goal: GoalSearch) -> Iterator[Proposal]:
     """Yield proposals against the first preemption of the goal's workload, if there is one."""
     world = goal.run.world
     preemptors = preemptors_of(goal.owner, world)
@@ -131,7 +131,7 @@ REMEDY: Final = Remedy(
 )
 
 
-def propose_more_room(goal: Goal) -> Iterator[ProposedEdits]:
+def propose_more_room(goal: GoalSearch) -> Iterator[ProposedEdits]:
     """Yield trials that make room before the change: by moving pods, and then with new nodes."""
     yield from moves.propose_moves_before_change(goal)
     yield from new_nodes.propose_nodes_before_change(goal)

@@ -12,11 +12,11 @@ from typing import Final
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.edits.workloads import ReduceReplicas, ScaleDown
 from kschedx.advice.fix import Fix
+from kschedx.advice.problem import Problem
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedies.stop_old_pod_first import strategies_without_surge
 from kschedx.advice.trials.culprit import takes_back_culprit
-from kschedx.advice.trials.facts import ProblemFacts
-from kschedx.advice.trials.incident import Incident, Proposal
+from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.diagnosis.explain.diagnoses.neighbours.anti_affinity import MoreReplicasThanDomains
 from kschedx.diagnosis.explain.diagnoses.waiting import RolloutStuck
 from kschedx.model.api.workloads.rollable import Rollable
@@ -81,12 +81,12 @@ def _for_full_cluster(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]
             return
 
 
-def _for_too_few_domains(incident: Incident) -> Iterator[Proposal]:
+def _for_too_few_domains(search: RemedySearch) -> Iterator[Proposal]:
     """Yield a scale-down to one replica per node or zone, if an anti-affinity stops a rollout."""
-    workload = incident.workload
-    diagnosis = incident.investigation.diagnosis if incident.investigation else None
+    workload = search.workload
+    diagnosis = search.investigation.diagnosis if search.investigation else None
     if (
-        not (isinstance(workload, Rollable) and incident.has_old_pods_in_the_way)
+        not (isinstance(workload, Rollable) and search.has_old_pods_in_the_way)
         or workload.has_ordinals
     ):
         return
@@ -98,19 +98,19 @@ def _for_too_few_domains(incident: Incident) -> Iterator[Proposal]:
         return
 
     # A change that writes the workload would undo the scaling.
-    is_stored = incident.cluster.snapshot.get(type(workload), key_of(workload)) == workload
+    is_stored = search.cluster.snapshot.get(type(workload), key_of(workload)) == workload
     if not (is_stored and 0 < domains < workload.replicas):
         return
     scale_down = ReduceReplicas(workload.kind, key_of(workload), workload.replicas, domains)
     yield (scale_down,)
     # The caller has simulated the proposal by now. If it was not enough, the rollout must also do
     # without an extra pod.
-    if not incident.has_fix(ReduceReplicas.code):
+    if not search.has_fix(ReduceReplicas.code):
         for strategy in strategies_without_surge(scale_down.apply_to_workload(workload)):
             yield scale_down, strategy
 
 
-def shrinks_stateful_set(candidate: Fix, problem: ProblemFacts) -> bool:
+def shrinks_stateful_set(candidate: Fix, problem: Problem) -> bool:
     """Return whether a possible fix takes replicas from a StatefulSet that has claims.
 
     A fix that only undoes a recent scale-up does not count.
@@ -120,7 +120,7 @@ def shrinks_stateful_set(candidate: Fix, problem: ProblemFacts) -> bool:
     return has_claims and is_fewer and not takes_back_culprit(candidate, problem)
 
 
-def caps_busy_autoscaler(candidate: Fix, problem: ProblemFacts) -> bool:
+def caps_busy_autoscaler(candidate: Fix, problem: Problem) -> bool:
     """Return whether a possible fix lowers the maximum of an autoscaler whose pods are busy."""
     if problem.cluster is None:
         return False

@@ -2,7 +2,7 @@
 
 In a full cluster, a rollout stops an old pod to make room for a new one. If another waiting pod, a
 competitor, gets that room first, the rollout is stuck. This is a remedy: it only yields proposals,
-such as to suspend the competitor's Job. The `Goal` simulates the rollout again with each.
+such as to suspend the competitor's Job. The `GoalSearch` simulates the rollout again with each.
 """
 
 from collections.abc import Iterable, Iterator
@@ -11,8 +11,8 @@ from typing import Final
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.edits.moves import HoldNewPods, HoldPods
 from kschedx.advice.remedies.remedy import Remedy
-from kschedx.advice.trials.goal import Goal
-from kschedx.advice.trials.incident import Proposal
+from kschedx.advice.trials.goal import GoalSearch
+from kschedx.advice.trials.remedy_search import Proposal
 from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import replace
 from kschedx.changes.scenarios.rollout.report import RolloutRun
@@ -24,7 +24,7 @@ _MAX_HELD_GROUPS: Final = 5
 """The most rounds in which further competitors are held back, as they replace the held ones."""
 
 
-def _for_stuck_rollout(goal: Goal) -> Iterator[Proposal]:
+def _for_stuck_rollout(goal: GoalSearch) -> Iterator[Proposal]:
     stuck = goal.rollout
     # If the rollout only waits for pods that are not Ready now, more room does not help.
     if stuck is None or stuck.worst.pods_assumed_not_to_recover:
@@ -36,7 +36,7 @@ def _for_stuck_rollout(goal: Goal) -> Iterator[Proposal]:
     yield from _hold_edits(goal, stuck)
 
 
-def _hold_edits(goal: Goal, stuck: StuckRollout) -> Iterator[Edits]:
+def _hold_edits(goal: GoalSearch, stuck: StuckRollout) -> Iterator[Edits]:
     """Yield the edit that holds back as few waiting pods as the rollout needs to get room."""
 
     def trial_holding(pods: Iterable[str]) -> ProposedEdits:

@@ -12,19 +12,19 @@ from kschedx.advice.edits.placement import KeepOnOneNode
 from kschedx.advice.edits.workloads import SetStrategy
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedies.stop_old_pod_first import strategies_without_surge
-from kschedx.advice.trials.incident import Incident, Proposal
+from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.model.api.workloads.rollable import Rollable
 
 
-def _for_attached_volume(incident: Incident) -> Iterator[Proposal]:
-    workload = incident.workload
-    if not (isinstance(workload, Rollable) and workload.selector and incident.waits_for_volume):
+def _for_attached_volume(search: RemedySearch) -> Iterator[Proposal]:
+    workload = search.workload
+    if not (isinstance(workload, Rollable) and workload.selector and search.waits_for_volume):
         return
     affinity_edit = KeepOnOneNode(tuple(sorted(workload.selector.match_labels.items())))
     yield (affinity_edit,)
     # The node may have no room for the new pod beside the old one. So also try the affinity with
     # each strategy that stops an old pod first, unless a fix with such a strategy works already.
-    if not incident.has_fix(SetStrategy.code):
+    if not search.has_fix(SetStrategy.code):
         for strategy in strategies_without_surge(workload):
             yield strategy, affinity_edit
 

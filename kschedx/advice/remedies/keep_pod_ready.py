@@ -1,9 +1,9 @@
 """Proposes fixes for a change that would leave a workload without a Ready pod for a time.
 
 For example, a drain evicts the only replica of a Deployment, and a restart on another node
-beforehand avoids the outage. A `Goal` is the task of removing one such risk from the user's change.
-The edits proposed here become a fix only if the change, simulated again with them, no longer has
-the risk.
+beforehand avoids the outage. A `GoalSearch` is the task of removing one such risk from the user's
+change. The edits proposed here become a fix only if the change, simulated again with them, no
+longer has the risk.
 """
 
 from collections.abc import Iterator
@@ -14,7 +14,7 @@ from kschedx.advice.edits.edit import Cost, Edit, Edits, PodEdit, Step, Wording
 from kschedx.advice.edits.workloads import SetStrategy
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.trials.goal import Goal
+from kschedx.advice.trials.goal import GoalSearch
 from kschedx.advice.trials.risk_of_change import changed_nodes
 from kschedx.changes.detection.runs import drain_in
 from kschedx.changes.verdicts.risk import RiskCode
@@ -129,7 +129,7 @@ class StartNewPodsFirst(SetStrategy):
         return "let the rollout start a new pod first (maxSurge 1, maxUnavailable 0)"
 
 
-def _propose_for_outage(goal: Goal) -> Iterator[Edits]:
+def _propose_for_outage(goal: GoalSearch) -> Iterator[Edits]:
     """Yield the sets of edits that may keep a pod of the workload Ready during the change.
 
     If the change rolls the workload out, that is another strategy. Otherwise it is a restart on
@@ -172,7 +172,7 @@ def _propose_for_outage(goal: Goal) -> Iterator[Edits]:
         yield (add,) if nodes else (*spread_edits, add, *budget_edits)
 
 
-def _nodes_to_cordon(goal: Goal) -> tuple[str, ...]:
+def _nodes_to_cordon(goal: GoalSearch) -> tuple[str, ...]:
     """Return the nodes that the change takes away, and that a new pod must therefore avoid.
 
     The result is empty if these nodes cannot be cordoned beforehand.
@@ -185,7 +185,7 @@ def _nodes_to_cordon(goal: Goal) -> tuple[str, ...]:
     return tuple(sorted(changed_nodes(goal) & goal.cluster.nodes.keys()))
 
 
-def _missing_budget(goal: Goal, key: str, labels: tuple[tuple[str, str], ...]) -> Edits:
+def _missing_budget(goal: GoalSearch, key: str, labels: tuple[tuple[str, str], ...]) -> Edits:
     """Return the edit that creates a PodDisruptionBudget for the workload `key`.
 
     The result is empty unless the change is a drain, the workload's selector has `labels`, and no

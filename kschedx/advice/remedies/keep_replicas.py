@@ -2,7 +2,7 @@
 
 For example, a manifest says `replicas: 2` while an autoscaler has scaled the Deployment to 10.
 Either the manifest leaves the number as it is, or the autoscaler gets limits that keep the new
-number. A `Goal` is the task of removing one risk from the user's change.
+number. A `GoalSearch` is the task of removing one risk from the user's change.
 """
 
 from collections.abc import Iterator
@@ -11,7 +11,7 @@ from typing import Final
 from kschedx.advice.edits.availability import KeepReplicas, SetScalerLimits
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.remedies.remedy import Remedy
-from kschedx.advice.trials.goal import Goal
+from kschedx.advice.trials.goal import GoalSearch
 from kschedx.changes.deploy.simulated import SimulatedScript
 from kschedx.changes.detection.runs import as_script_run
 from kschedx.changes.verdicts.risk import RiskCode
@@ -23,7 +23,7 @@ from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import key_of
 
 
-def _propose_for_changed_replicas(goal: Goal) -> Iterator[Edits]:
+def _propose_for_changed_replicas(goal: GoalSearch) -> Iterator[Edits]:
     """Yield an edit of the manifest that keeps the old replicas, and one of the HPA's limits."""
     old = goal.run.world.initial.store.workloads.get(goal.owner)
     new = goal.workload_after()

@@ -13,10 +13,10 @@ from kschedx.advice.edits.edit import Edit, Edits
 from kschedx.advice.edits.nodes import LabelNode, LabelNodes
 from kschedx.advice.fix import Fix
 from kschedx.advice.harm import forbidden_reason
+from kschedx.advice.problem import Problem
 from kschedx.advice.remedies.relax_node_rules import has_data_on_node
 from kschedx.advice.remedies.remedy import Remedy
-from kschedx.advice.trials.facts import ProblemFacts
-from kschedx.advice.trials.incident import Incident, Proposal
+from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.model.api.label_syntax import is_valid_label
 from kschedx.model.api.pod import Pod
@@ -101,30 +101,28 @@ def missing_label_edits(key: str, cluster: ClusterView) -> Iterator[LabelNodes]:
         yield LabelNodes(key, values, source)
 
 
-def _label_for_all_waiting_pods(incident: Incident) -> Iterator[Proposal]:
+def _label_for_all_waiting_pods(search: RemedySearch) -> Iterator[Proposal]:
     """Replace a fix that labels one node, if other pods wait for other values of the same key.
 
     The new fix labels one node for each value. It is yielded only if it works and does no more
     harm than the fix that it replaces.
     """
-    evidence = incident.evidence
-    if evidence is None or incident.outcomes is None or incident.waiting_is_enough:
+    evidence = search.evidence
+    if evidence is None or search.outcomes is None or search.waiting_is_enough:
         return
-    for fix in list(incident.fixes):
+    for fix in list(search.fixes):
         edit = fix.edits[0]
         if not isinstance(edit, LabelNode) or len(fix.edits) != 1:
             continue
         # A fix with a `source_step` carries out a step of the diagnosis, and is left as it is.
         if not fix.solves_problem or fix.source_step or fix.harm:
             continue
-        edits = labels_for_all_waiting_pods(
-            edit, evidence.pod, evidence.cluster, incident.scheduler
-        )
-        if not edits or not all(map(incident.can_make, edits)):
+        edits = labels_for_all_waiting_pods(edit, evidence.pod, evidence.cluster, search.scheduler)
+        if not edits or not all(map(search.can_make, edits)):
             continue
-        fix_for_all = incident.tested(Fix(edits))
+        fix_for_all = search.tested(Fix(edits))
         if fix_for_all.solves_problem and fix_for_all.losses() <= fix.losses():
-            incident.withdraw(fix)
+            search.withdraw(fix)
             yield fix_for_all
 
 
@@ -170,7 +168,7 @@ def _lets_pod_onto_node(
     return fits and not forbidden_reason((edit,), pod, cluster)
 
 
-def copies_label_for_new_selector(candidate: Fix, problem: ProblemFacts) -> bool:
+def copies_label_for_new_selector(candidate: Fix, problem: Problem) -> bool:
     """Return whether a fix copies a label of other nodes, only to satisfy a new selector.
 
     Such a label sets those nodes apart. If a recent change has added the selector, the selector is

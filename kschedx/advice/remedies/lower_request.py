@@ -10,7 +10,7 @@ keep what the workload ran with.
 that the measured use justifies.
 
 A quota's refusal has a `need`, the amount that one pod takes, only if the quota is full. Otherwise
-the pod lacks a required field. `ProblemFacts.others` are the competing fixes for the same problem.
+the pod lacks a required field. `Problem.others` are the competing fixes for the same problem.
 """
 
 from collections.abc import Iterator, Sequence
@@ -33,10 +33,10 @@ from kschedx.advice.edits.resources import (
 )
 from kschedx.advice.edits.workloads import SetStrategy
 from kschedx.advice.fix import Fix
+from kschedx.advice.problem import Problem
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedies.set_resources import refused_container
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.base.record import replace
 from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.model.api.metrics import PodMetrics
@@ -290,7 +290,7 @@ def lower_request_without_surge(
     return cut, SetStrategy(key_of(workload), max_surge=0, max_unavailable=max_unavailable)
 
 
-def _facts_for_edited_workload(candidate: Fix, problem: ProblemFacts) -> ProblemFacts | None:
+def _facts_for_edited_workload(candidate: Fix, problem: Problem) -> Problem | None:
     """Return the problem's facts, with the history of the workload that the fix edits.
 
     A fix may edit another workload of the user's change than the one at risk. Return None if the
@@ -304,7 +304,7 @@ def _facts_for_edited_workload(candidate: Fix, problem: ProblemFacts) -> Problem
     return replace(problem, culprit=None, template_before_change=stored.template)
 
 
-def cuts_request_that_can_be_met(candidate: Fix, problem: ProblemFacts) -> bool:
+def cuts_request_that_can_be_met(candidate: Fix, problem: Problem) -> bool:
     """Return whether a fix takes over a quarter from a request that a node could meet.
 
     A cut does not count if the workload is new, if the fix repairs the proved cause, if the metrics
@@ -331,7 +331,7 @@ def cuts_request_that_can_be_met(candidate: Fix, problem: ProblemFacts) -> bool:
     return False
 
 
-def cuts_request_in_use(candidate: Fix, problem: ProblemFacts) -> bool:
+def cuts_request_in_use(candidate: Fix, problem: Problem) -> bool:
     """Return whether a fix lowers a request that, by the metrics, the container cannot spare.
 
     That also holds if an autoscaler acts on the request. Without metrics, the result is False.
@@ -366,7 +366,7 @@ def cuts_request_in_use(candidate: Fix, problem: ProblemFacts) -> bool:
     return False
 
 
-def cuts_request_without_metrics(candidate: Fix, problem: ProblemFacts) -> bool:
+def cuts_request_without_metrics(candidate: Fix, problem: Problem) -> bool:
     """Return whether a fix guesses a lower request for running pods, as the metrics API failed."""
     pod = problem.pod
     cluster = problem.cluster
@@ -385,7 +385,7 @@ def cuts_request_without_metrics(candidate: Fix, problem: ProblemFacts) -> bool:
     return is_guess and bool(candidate.other_workload or running_replicas(pod, cluster.snapshot))
 
 
-def _keeps_earlier_request(edit: LowerAmount, problem: ProblemFacts) -> bool:
+def _keeps_earlier_request(edit: LowerAmount, problem: Problem) -> bool:
     """Return whether a cut leaves the workload at least the request that it ran with before.
 
     That also holds if nobody meant the higher amount, as with a typo in its unit.

@@ -2,7 +2,7 @@
 
 For example, a new revision reads the key DB_URL from a Secret that lacks it, and so its rollout
 gets stuck. The fix adds the key, or points to the Secret's other keys, one of which may have been
-meant. A `Goal` is the task of removing such a risk from the user's change.
+meant. A `GoalSearch` is the task of removing such a risk from the user's change.
 """
 
 from collections.abc import Iterator
@@ -12,7 +12,7 @@ from kschedx.advice.edits.creation import FILL_IN_VALUES, ProvideKeys
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.trials.goal import Goal, SimulatedTrial
+from kschedx.advice.trials.goal import GoalSearch, SimulatedEdits
 from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import replace
 from kschedx.base.words import capitalized, inflect, join_all, join_few_names, noun_and_names
@@ -27,7 +27,7 @@ _MAX_ROUNDS: Final = 8
 """The limit on simulations. A pod reports only the first thing that it lacks in each one."""
 
 
-def provide_missing_keys(goal: Goal) -> Iterator[ProposedEdits]:
+def provide_missing_keys(goal: GoalSearch) -> Iterator[ProposedEdits]:
     """Yield one set of edits that provides all the objects and keys that the new pods lack.
 
     The change is simulated with the edits found so far, until no pod lacks anything new.
@@ -54,7 +54,7 @@ def provide_missing_keys(goal: Goal) -> Iterator[ProposedEdits]:
     yield ProposedEdits(tuple(edit_by_object.values()), is_exact=True)
 
 
-def _start_obstacles(tried: SimulatedTrial) -> Iterator[tuple[Object, StartObstacle]]:
+def _start_obstacles(tried: SimulatedEdits) -> Iterator[tuple[Object, StartObstacle]]:
     """Yield what keeps each new pod from starting, after the pod's workload or the pod itself."""
     # Under OnDelete, no pod is stuck until an old one is deleted.
     world = tried.world_after_deletions or tried.run.world

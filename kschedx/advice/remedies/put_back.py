@@ -14,12 +14,12 @@ from typing import Any, ClassVar, Final, cast
 from kschedx.advice.edits.edit import Edit, Edits, PodEdit, Wording, apply_to_workload
 from kschedx.advice.edits.resources import LowerRequest, request_of
 from kschedx.advice.fix import Fix
+from kschedx.advice.problem import Problem
 from kschedx.advice.remedies.diagnosis_steps.proposals import proposals_for
 from kschedx.advice.remedies.lower_request import is_earlier_request_too_low
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.trials.facts import ProblemFacts
-from kschedx.advice.trials.incident import Incident, Proposal
+from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import replace
 from kschedx.base.words import join_all
@@ -83,10 +83,10 @@ class PutFieldsBack(PodEdit):
         return PodEdit.for_workload(edit, item, stored)
 
 
-def _propose(incident: Incident) -> Iterator[Proposal]:
+def _propose(search: RemedySearch) -> Iterator[Proposal]:
     """Yield an edit that restores each changed field by itself, and then all of them together."""
-    workload = incident.workload
-    earlier = incident.facts.earlier_template
+    workload = search.workload
+    earlier = search.problem.earlier_template
     if workload is None or earlier is None or not earlier.spec.containers:
         return
     spec = workload.template.spec
@@ -95,14 +95,14 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
         for name in _PLACEMENT_FIELDS
         if _field_value(spec, name) != _field_value(earlier.spec, name)
     ]
-    cuts = tuple(_restore_requests(spec, earlier.spec, incident))
+    cuts = tuple(_restore_requests(spec, earlier.spec, search))
     choices: list[Edits] = [(PutFieldsBack((name,), earlier.spec),) for name in changed]
     choices += [(cut,) for cut in cuts]
     if len(choices) > 1:
         field_edits = [PutFieldsBack(tuple(changed), earlier.spec)] if changed else []
         choices.append((*field_edits, *cuts))
 
-    investigation = incident.investigation
+    investigation = search.investigation
     diagnosis_edits = proposals_for(investigation).edits if investigation else ()
     templates_of_diagnosis = [
         _template_after(edits, workload) for edits in diagnosis_edits if _are_all_pod_edits(edits)
@@ -113,11 +113,11 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
             return  # the diagnosis proposes the same template, with a more specific description
         # If the edits undo the whole change, the user can as well roll it back, or not make it.
         # `is_foreseen` means that the change is only planned.
-        can_drop_change = incident.is_foreseen or isinstance(workload, Rollable)
+        can_drop_change = search.is_foreseen or isinstance(workload, Rollable)
         if not (can_drop_change and template == _normalize(earlier)):
             yield ProposedEdits(edits, is_exact=True)
         # By now the caller has simulated the trial. If it worked, it is among the fixes.
-        if any(fix.solves_problem and fix.edits == edits for fix in incident.fixes):
+        if any(fix.solves_problem and fix.edits == edits for fix in search.fixes):
             return
 
 
@@ -130,11 +130,11 @@ def _field_value(spec: PodSpec, name: str) -> object:
 
 
 def _restore_requests(
-    spec: PodSpec, earlier: PodSpec, incident: Incident
+    spec: PodSpec, earlier: PodSpec, search: RemedySearch
 ) -> Iterator[LowerRequest]:
     """Yield an edit that restores each raised request, unless the app is known to need more."""
-    pod = incident.pod
-    snapshot = incident.cluster.snapshot
+    pod = search.pod
+    snapshot = search.cluster.snapshot
     for container in containers_of(spec):
         for resource in sorted(container.resources.requests):
             now = request_of(spec, container.name, resource)
@@ -150,7 +150,7 @@ def _restore_requests(
                 followers=init_containers_following(pod, container.name, snapshot),
                 keeps_limit=bool(operator_of_pod(pod, snapshot)),
             )
-            if not is_earlier_request_too_low(cut, pod, incident.cluster):
+            if not is_earlier_request_too_low(cut, pod, search.cluster):
                 yield cut
 
 
@@ -172,7 +172,7 @@ def _normalize(template: PodTemplate) -> PodTemplate:
     return replace(template, spec=replace(spec, tolerations=tuple(sorted(tolerations, key=repr))))
 
 
-def repeats_other_fix(candidate: Fix, problem: ProblemFacts) -> bool:
+def repeats_other_fix(candidate: Fix, problem: Problem) -> bool:
     """Return whether another working fix yields the same template, and is better described.
 
     That can be so for a fix that puts fields back, or that guesses a request which is in fact the

@@ -1,7 +1,7 @@
 """Proposes a higher backoffLimit for a Job that would fail because a change stops its pods.
 
 For example, a drain evicts a Job's pod, and Kubernetes counts that as one of the Job's failures. A
-`Goal` is the task of removing such a risk from the user's change.
+`GoalSearch` is the task of removing such a risk from the user's change.
 """
 
 from collections.abc import Iterator
@@ -10,7 +10,7 @@ from typing import ClassVar, Final
 from kschedx.advice.edits.edit import Cost, Edit, Edits, Step
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.trials.goal import Goal
+from kschedx.advice.trials.goal import GoalSearch
 from kschedx.base.record import replace
 from kschedx.changes.scenarios.missing_pods import why_workload_failed
 from kschedx.changes.verdicts.risk import RiskCode
@@ -50,7 +50,7 @@ class RaiseBackoffLimit(Edit):
         )
 
 
-def _propose_for_failed_job(goal: Goal) -> Iterator[Edits]:
+def _propose_for_failed_job(goal: GoalSearch) -> Iterator[Edits]:
     """Yield a backoffLimit that covers the Job's past failures and the pods that it would lose."""
     job = goal.cluster.snapshot.get(Job, f"{goal.owner.namespace}/{goal.owner.name}")
     effect = goal.risk.effect

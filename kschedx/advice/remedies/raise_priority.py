@@ -16,12 +16,12 @@ from kschedx.advice.edits.edit import Edits
 from kschedx.advice.edits.priority import RaisePriority, priority_edit
 from kschedx.advice.edits.resources import request_of
 from kschedx.advice.fix import Fix
+from kschedx.advice.problem import Problem
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trial import Price, Proof, Trial
 from kschedx.advice.trials.culprit import outbids, passes_shortage_on, pods_in_its_place
-from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.fix_rule import DOES_NOT_HELP
-from kschedx.advice.trials.incident import Incident, Proposal
+from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.base.work import less_extra_work
 from kschedx.diagnosis.explain.forecasts.higher_priority import (
     MAX_USER_PRIORITY,
@@ -65,18 +65,18 @@ def _outrank_running_pods(attempt: Attempt, cluster: ClusterView) -> Iterator[Ed
     return ((edit,) for edit in edits)
 
 
-def _outrank_competitors(incident: Incident) -> Iterator[Proposal]:
+def _outrank_competitors(search: RemedySearch) -> Iterator[Proposal]:
     """Yield a priority just above the pods that would take the place of a pod that a change stops.
 
     The priority is also above the other pods that wait for the same nodes, since they would take
     the place next.
     """
-    takers = pods_in_its_place(incident.facts)
-    if not (takers and incident.is_foreseen):
+    takers = pods_in_its_place(search.problem)
+    if not (takers and search.is_foreseen):
         return
-    cluster = incident.cluster
-    nodes = TargetPools(incident.pod, cluster).open_nodes
-    own_workload = top_workload(incident.pod, cluster.snapshot)
+    cluster = search.cluster
+    nodes = TargetPools(search.pod, cluster).open_nodes
+    own_workload = top_workload(search.pod, cluster.snapshot)
     competitors = []
     for waiting in cluster.waiting.values():
         if top_workload(waiting.pod, cluster.snapshot) == own_workload:
@@ -86,63 +86,63 @@ def _outrank_competitors(incident: Incident) -> Iterator[Proposal]:
     highest = max(pod.priority for pod in (*takers, *competitors))
 
     # A pod that has the priority already may lack the right to preempt, which the class gives it.
-    pod = incident.facts.pod or incident.pod
+    pod = search.problem.pod or search.pod
     value = max(highest + 1, pod.priority)
     if value > MAX_USER_PRIORITY:
         reason = f"a waiting pod has priority {highest}, the highest that a class can have"
-        incident.note_failure(RaisePriority.code, "use a higher PriorityClass", reason)
+        search.note_failure(RaisePriority.code, "use a higher PriorityClass", reason)
         return
     yield (priority_edit(priority_for(pod, value, cluster.snapshot), pod),)
 
 
-def _use_diagnosed_priority(incident: Incident) -> Iterator[Proposal]:
+def _use_diagnosed_priority(search: RemedySearch) -> Iterator[Proposal]:
     """Yield the lowest priority that the diagnosis found to help, in place of any other priority.
 
     The answer's Preemption row names that priority, so the fix must name the same one.
     """
-    investigation = incident.investigation
-    if incident.is_foreseen or incident.waiting_is_enough or incident.facts.asked_priority:
+    investigation = search.investigation
+    if search.is_foreseen or search.waiting_is_enough or search.problem.asked_priority:
         return
-    if investigation is None or incident.outcomes is None or investigation.helpful_priority is None:
+    if investigation is None or search.outcomes is None or investigation.helpful_priority is None:
         return
     priority, preemption = investigation.helpful_priority
-    edit = priority_edit(priority, incident.pod)
+    edit = priority_edit(priority, search.pod)
     victims = tuple(victim.key for victim in preemption.victims if not victim.terminating)
     fix = Fix((edit,), trial=Trial(Proof.UNCERTAIN, nodes=(preemption.node,), price=Price(victims)))
-    if not victims or any(known.edits == fix.edits for known in incident.fixes):
+    if not victims or any(known.edits == fix.edits for known in search.fixes):
         return
-    if not incident.review.is_worth_simulating(fix, with_details=False):
+    if not search.review.is_worth_simulating(fix, with_details=False):
         return
 
     # In a large cluster, this simulation would take longer than all the rest. There, it is run only
     # if another pod has taken this pod's place.
     if (
-        len(incident.cluster.nodes) <= MAX_NODES_FOR_SAMPLING
+        len(search.cluster.nodes) <= MAX_NODES_FOR_SAMPLING
         or investigation.displacement is not None
     ):
         with less_extra_work():
-            fix = incident.tested(fix)
+            fix = search.tested(fix)
     failed_outcome = None if fix.solves_problem else fix.outcome
     if failed_outcome is not None and (
         failed_outcome.replaces_pods or not failed_outcome.best.placed
     ):
         # The rollout that the edit starts would get stuck, or no pod would get a node.
-        incident.review.reject(fix, DOES_NOT_HELP)
+        search.review.reject(fix, DOES_NOT_HELP)
         return
-    other_priority_fixes = [known for known in incident.fixes if known.codes == fix.codes]
+    other_priority_fixes = [known for known in search.fixes if known.codes == fix.codes]
     for other in other_priority_fixes:
-        incident.withdraw(other)
+        search.withdraw(other)
     yield fix
 
 
-def _is_unasked_priority(candidate: Fix, problem: ProblemFacts) -> bool:
+def _is_unasked_priority(candidate: Fix, problem: Problem) -> bool:
     """Return whether a fix raises a priority, but not for `preempt` or a DaemonSet without room."""
     if problem.pod is None or problem.asked_priority or problem.is_daemon_without_room:
         return False
     return any(isinstance(edit, RaisePriority) for edit in candidate.edits)
 
 
-def raises_priority_without_reason(candidate: Fix, problem: ProblemFacts) -> bool:
+def raises_priority_without_reason(candidate: Fix, problem: Problem) -> bool:
     """Return whether a fix raises the priority of a pod that has no reason to outrank others.
 
     It is a reason that another pod took this pod's place, or that a volume ties it to its nodes.
@@ -160,7 +160,7 @@ def raises_priority_without_reason(candidate: Fix, problem: ProblemFacts) -> boo
     )
 
 
-def outbids_class_of_victims(candidate: Fix, problem: ProblemFacts) -> bool:
+def outbids_class_of_victims(candidate: Fix, problem: Problem) -> bool:
     """Return whether a fix creates a PriorityClass only to outrank the class of its victims.
 
     Only the victims whose priority is at least that of the pod count.
@@ -175,12 +175,12 @@ def outbids_class_of_victims(candidate: Fix, problem: ProblemFacts) -> bool:
     )
 
 
-def _is_own_fault(problem: ProblemFacts) -> bool:
+def _is_own_fault(problem: Problem) -> bool:
     """Return whether the workload's own change is to blame, or will raise a request."""
     return (problem.culprit is not None and problem.culprit.is_own) or _will_raise_request(problem)
 
 
-def _will_raise_request(problem: ProblemFacts) -> bool:
+def _will_raise_request(problem: Problem) -> bool:
     """Return whether the change that the user plans raises a request of the pod."""
     if problem.template_before_change is None or problem.pod is None:
         return False
@@ -192,7 +192,7 @@ def _will_raise_request(problem: ProblemFacts) -> bool:
     )
 
 
-def priority_moves_outage(candidate: Fix, problem: ProblemFacts) -> bool:
+def priority_moves_outage(candidate: Fix, problem: Problem) -> bool:
     """Return whether a fix with a higher priority only moves the shortage to another workload.
 
     It does if a workload that is not to blame ends with too few pods, or if the workload that is to

@@ -23,7 +23,7 @@ from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.placement import untolerated_taints
 
 if TYPE_CHECKING:
-    from kschedx.advice.trials.goal import Goal
+    from kschedx.advice.trials.goal import GoalSearch
 
 
 def _unmet_labels(daemon_set: Workload, node: NodeView) -> dict[str, str]:
@@ -68,7 +68,7 @@ def missing_tolerations(daemon_set: Workload, node: NodeView) -> tuple[AddTolera
     return tuple(map(AddToleration, taints))
 
 
-def _correct_misspelt_selector(goal: Goal) -> Iterator[Edits]:
+def _correct_misspelt_selector(goal: GoalSearch) -> Iterator[Edits]:
     """Yield the correction of a typo with which the user's new template selects no node."""
     after = goal.workload_after()
     before = goal.workload_before()

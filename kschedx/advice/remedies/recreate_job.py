@@ -13,7 +13,7 @@ from kschedx.advice.commands.operator_jobs import RecreateJob
 from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trial import Trial
-from kschedx.advice.trials.incident import Incident, Proposal
+from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.base.record import replace
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.model.api.pod import PodTemplate
@@ -50,12 +50,12 @@ def propose_recreating_job(evidence: Evidence, scheduler: Scheduler) -> Fix | No
     return Fix((edit_with_new_spec,), trial=Trial(nodes=nodes), repairs_cause=True)
 
 
-def _propose(incident: Incident) -> Iterator[Proposal]:
-    evidence = incident.evidence
-    if evidence is None or not incident.facts.has_outdated_template:
+def _propose(search: RemedySearch) -> Iterator[Proposal]:
+    evidence = search.evidence
+    if evidence is None or not search.problem.has_outdated_template:
         return
-    if fix := propose_recreating_job(evidence, incident.scheduler):
-        yield incident.tested(fix)
+    if fix := propose_recreating_job(evidence, search.scheduler):
+        yield search.tested(fix)
 
 
 REMEDY: Final = Remedy(propose=_propose)

@@ -21,7 +21,7 @@ from kschedx.advice.harm import forbidden_reason
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trial import Trial
-from kschedx.advice.trials.incident import Incident, Proposal
+from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.advice.trials.search import ProposedEdits
 from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.diagnosis.explain.evidence import Evidence
@@ -33,7 +33,7 @@ from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.engine.causes.neighbours import PodAntiAffinityConflict
 
 if TYPE_CHECKING:
-    from kschedx.advice.trials.goal import Goal
+    from kschedx.advice.trials.goal import GoalSearch
     from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 
 
@@ -65,10 +65,10 @@ class DeleteReplica(DeletePods):
         return Step(self.code, self.message, command=command, deleted_pods=self.pods)
 
 
-def _propose(incident: Incident) -> Iterator[Proposal]:
+def _propose(search: RemedySearch) -> Iterator[Proposal]:
     """Yield the deletions that may help a pod that is Pending in the cluster now."""
-    evidence = incident.evidence
-    if evidence is None or incident.is_foreseen:
+    evidence = search.evidence
+    if evidence is None or search.is_foreseen:
         return
     outdated = evidence.what_if.outdated  # set if the pod is stuck with an earlier template
     if outdated is not None:
@@ -77,21 +77,21 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
             # A pod whose ordinal is below the partition would come back with the old template.
             key = f"{evidence.pod.namespace}/{outdated.workload.name}"
             edits = (LowerPartition(key, outdated.index), *edits)
-        yield incident.tested(Fix(edits, trial=Trial(nodes=outdated.nodes), repairs_cause=True))
-    yield from _delete_later_replica(incident, evidence)
+        yield search.tested(Fix(edits, trial=Trial(nodes=outdated.nodes), repairs_cause=True))
+    yield from _delete_later_replica(search, evidence)
 
 
-def _delete_later_replica(incident: Incident, evidence: Evidence) -> Iterator[Proposal]:
+def _delete_later_replica(search: RemedySearch, evidence: Evidence) -> Iterator[Proposal]:
     """Yield the deletion of a replica with a higher ordinal, if it has taken this pod's node.
 
     The two replicas cannot share the node because of their pod anti-affinity.
     """
     causes = (group.cause for group in evidence.remaining_groups)
     conflicts = [cause for cause in causes if isinstance(cause, PodAntiAffinityConflict)]
-    if not conflicts or incident.outcomes is None or evidence.gets_new_node:
+    if not conflicts or search.outcomes is None or evidence.gets_new_node:
         return
     pod = evidence.pod
-    other = incident.cluster.snapshot.get(Pod, conflicts[0].pod)
+    other = search.cluster.snapshot.get(Pod, conflicts[0].pod)
     if other is None or other.metadata.controller != pod.metadata.controller:
         return
     ordinal = ordinal_of(pod)
@@ -99,12 +99,12 @@ def _delete_later_replica(incident: Incident, evidence: Evidence) -> Iterator[Pr
         return
 
     edits = (DeleteReplica(other.spec.node_name, (other.key,)),)
-    fix = incident.tested(Fix(edits, repairs_cause=True))
-    if fix.outcome and fix.outcome.placed and not forbidden_reason(edits, pod, incident.cluster):
+    fix = search.tested(Fix(edits, repairs_cause=True))
+    if fix.outcome and fix.outcome.placed and not forbidden_reason(edits, pod, search.cluster):
         yield fix
 
 
-def _propose_for_stuck_rollout(goal: Goal) -> Iterator[Proposal]:
+def _propose_for_stuck_rollout(goal: GoalSearch) -> Iterator[Proposal]:
     """Yield the deletion of the pods that a foreseen rollout would wait for in vain."""
     stuck = goal.rollout
     # With `pods_assumed_not_to_recover`, the rollout is stuck only on the assumption that they
@@ -146,7 +146,7 @@ def _stuck_pod_edits(stuck: StuckRollout) -> Iterator[Edits]:
         yield (EndDeletion(terminating[0].spec.node_name, keys, finalizers),)
 
 
-def _delete_outdated_pod_after_script(goal: Goal, stuck: StuckRollout) -> Iterator[Proposal]:
+def _delete_outdated_pod_after_script(goal: GoalSearch, stuck: StuckRollout) -> Iterator[Proposal]:
     """Yield the deletion of a stuck pod that an earlier command of the user's script has created.
 
     The pod keeps the template of that command. It does not exist before the script, so it is

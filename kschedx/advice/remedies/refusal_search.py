@@ -5,7 +5,7 @@ that they may fit no node. So the search applies an edit, replays admission, and
 each further refusal. Once the pods are accepted, it simulates the workload. If a pod then gets no
 node, the edits for that are added as a "second step", so that one fix solves the whole problem.
 
-A `Goal` stands for the risk that a fix must remove, and simulates sets of edits. A quota's
+A `GoalSearch` stands for the risk that a fix must remove, and simulates sets of edits. A quota's
 refusal has a `need` only if the quota is full. `_outcome(())` is the result without any edit.
 """
 
@@ -44,7 +44,7 @@ from kschedx.advice.remedies.waiting_for_quota import (
 )
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.amounts import fit_amounts, minimize_amounts
-from kschedx.advice.trials.goal import Goal, SimulatedTrial
+from kschedx.advice.trials.goal import GoalSearch, SimulatedEdits
 from kschedx.advice.trials.in_cluster import InCluster
 from kschedx.advice.trials.outcomes import with_node_join_times
 from kschedx.advice.trials.review import Review
@@ -103,7 +103,7 @@ _ACCEPTED_ROW: Final = result_row("the API server accepts its pods")
 _NOT_SIMULATED_ROW: Final = Row(Label.UNSURE, "whether its pods then get a node was not checked")
 
 
-class _Trial(ProposedEdits, kw_only=True):
+class _RefusalEdits(ProposedEdits, kw_only=True):
     """A set of edits to try, with what the search needs in order to extend it."""
 
     addressed: frozenset[tuple[str, str]] = frozenset()
@@ -120,7 +120,7 @@ def edits_against_refusal(
         yield from remedy.against_refusal(refusal, workload, admission)
 
 
-class RefusalSolver(Solver[_Trial]):
+class RefusalSolver(Solver[_RefusalEdits]):
     """Searches for the edits with which one workload's pods are created. Begin with `solve`."""
 
     def __init__(
@@ -128,7 +128,7 @@ class RefusalSolver(Solver[_Trial]):
         workload: Workload,
         snapshot: Snapshot,
         plane: ControlPlane,
-        goal: Goal | None = None,
+        goal: GoalSearch | None = None,
         recorded_for: Owner | None = None,
     ) -> None:
         """Prepare the search. `workload` may be a new version of one in the snapshot.
@@ -163,13 +163,13 @@ class RefusalSolver(Solver[_Trial]):
         """What simulates the edits; None if only admission can be replayed."""
         self._is_rollout = self._goal is not None and self._goal.rollout is not None
         self._diagnosis_steps: Sequence[ManualStep] = ()
-        self._other_second_steps: list[_Trial] = []
+        self._other_second_steps: list[_RefusalEdits] = []
         self._ways_back: Sequence[Iterable[Edits]] = ()
         """For each way to undo the recent changes that are to blame, the sets of edits to try."""
         self._has_lower_request = False
         """Whether a lower request is known to work with the workload's strategy as it is."""
 
-    def _standalone_goal(self, snapshot: Snapshot) -> Goal:
+    def _standalone_goal(self, snapshot: Snapshot) -> GoalSearch:
         """Simulate the workload and its competitors, and return the goal that it gets its pods."""
         workload = self._workload
         owner = Owner.of(workload)
@@ -178,12 +178,14 @@ class RefusalSolver(Solver[_Trial]):
             rollout = Rollout(
                 self._plane, snapshot, [workload], also=competitors, deletes_old_pods=True
             )
-            return Goal.of_rollout(StuckRollout(rollout.simulate()))
+            return GoalSearch.of_rollout(StuckRollout(rollout.simulate()))
         owners = (owner, *map(Owner.of, competitors))
         steps = (Apply((workload, *competitors)), Settle())
         change = Change(steps, frozenset(owners), setup=(MarkNew(owners),))
         simulated = PlainChange(self._plane, snapshot, change).simulate()
-        return Goal(stuck_workload_risk(owner), simulated, AssessmentOptions(looks_ahead=False))
+        return GoalSearch(
+            stuck_workload_risk(owner), simulated, AssessmentOptions(looks_ahead=False)
+        )
 
     @property
     def _wanted_pods(self) -> int:
@@ -194,7 +196,7 @@ class RefusalSolver(Solver[_Trial]):
         workloads = (self._workload, *with_same_cause, *self._competitors)
         return sum(workload.desired_pods for workload in workloads if workload)
 
-    def _simulate(self, edits: Edits) -> SimulatedTrial:
+    def _simulate(self, edits: Edits) -> SimulatedEdits:
         assert self._goal is not None
         return self._goal.simulate(ProposedEdits(edits, owner=Owner.of(self._workload)))
 
@@ -236,7 +238,7 @@ class RefusalSolver(Solver[_Trial]):
         harmful = [fix for fix in results if fix.harm]
         return [*fixes, *harmful]
 
-    def trials(self) -> Iterator[_Trial]:
+    def proposals(self) -> Iterator[_RefusalEdits]:
         """Yield the sets of edits that the search starts from. `replay` may extend each."""
         resumptions = [
             step.edits
@@ -244,27 +246,27 @@ class RefusalSolver(Solver[_Trial]):
             if step.edits and isinstance(step.edits[0], Resume)
         ]
         if resumptions:
-            yield from map(_Trial, resumptions)
+            yield from map(_RefusalEdits, resumptions)
         elif refusals := self._refusals(()):
-            yield from self._extend_trial(_Trial(()), refusals[0])
+            yield from self._extend_trial(_RefusalEdits(()), refusals[0])
             admission = Admission(self._cluster.snapshot, self._plane.server)
             edits = lower_request_without_surge(refusals[0], self._workload, admission)
             if edits and self._is_standalone and not self._has_lower_request:
-                yield _Trial(edits)
+                yield _RefusalEdits(edits)
         for alternatives in self._ways_back:
             working = next(filter(self._reaches_goal, alternatives), None)
             if working is not None:
-                yield _Trial(working)
+                yield _RefusalEdits(working)
         yield from self._other_second_steps
 
-    def replay(self, trial: _Trial) -> Fix | _Trial | None:
+    def replay(self, proposed: _RefusalEdits) -> Fix | _RefusalEdits | None:
         """Return a fix if the pods are accepted, else a trial with one more edit, or None."""
-        if refusals := self._refusals(trial.edits):
-            return self._next_trial(trial, refusals[0])
+        if refusals := self._refusals(proposed.edits):
+            return self._next_trial(proposed, refusals[0])
 
-        first_step = tuple(edit for edit in trial.edits if edit not in trial.second_step)
-        if trial.second_step:
-            edits = self._combine_steps(first_step, trial.second_step)
+        first_step = tuple(edit for edit in proposed.edits if edit not in proposed.second_step)
+        if proposed.second_step:
+            edits = self._combine_steps(first_step, proposed.second_step)
             if not edits:
                 return None
         else:
@@ -272,13 +274,13 @@ class RefusalSolver(Solver[_Trial]):
             edits = edits or self._with_second_step(first_step)
         if not edits:
             # No amounts reach the goal, so the fix only gets the pods accepted.
-            if self._is_rollout and trial.edits[0].changes_strategy:
+            if self._is_rollout and proposed.edits[0].changes_strategy:
                 return None  # a new strategy is no use if the rollout still gets stuck
             if self._outcome(()):  # a simulation is possible
-                edits = minimize_amounts(trial.edits, self._is_admitted)
+                edits = minimize_amounts(proposed.edits, self._is_admitted)
         edits = tuple(map(self._with_spare_quota, edits))
 
-        fix = self._with_all_victims(self._tested(edits or trial.edits))
+        fix = self._with_all_victims(self._tested(edits or proposed.edits))
         self._has_lower_request |= LowerRequest.code in fix.codes
         has_second_step = not set(fix.codes) <= {edit.code for edit in first_step}
         if has_second_step:
@@ -288,14 +290,16 @@ class RefusalSolver(Solver[_Trial]):
             fix, stated_kind=kind if kind.is_repair else None, repairs_cause=kind.is_repair
         )
 
-    def _next_trial(self, trial: _Trial, refusal: CreationRefusal) -> _Trial | None:
+    def _next_trial(
+        self, proposed: _RefusalEdits, refusal: CreationRefusal
+    ) -> _RefusalEdits | None:
         """Return the trial with the best edit against a remaining refusal; None to give up."""
-        is_new = (refusal.code, refusal.about) not in trial.addressed
+        is_new = (refusal.code, refusal.about) not in proposed.addressed
         # If a refusal comes back, its edit has failed. Only a quota can simply be raised again.
-        just_raised_quota = bool(trial.edits) and type(trial.edits[-1]) is RaiseQuota
-        if not (is_new or just_raised_quota) or trial.depth >= _MAX_EDITS:
+        just_raised_quota = bool(proposed.edits) and type(proposed.edits[-1]) is RaiseQuota
+        if not (is_new or just_raised_quota) or proposed.depth >= _MAX_EDITS:
             return None
-        return next(self._extend_trial(trial, refusal), None)
+        return next(self._extend_trial(proposed, refusal), None)
 
     def _with_spare_quota(self, edit: Edit) -> Edit:
         """Add room for the next rollout to a raised quota. Other edits stay as they are."""
@@ -350,18 +354,20 @@ class RefusalSolver(Solver[_Trial]):
                 fix = fix.with_rows(_POD_GAP_ROW)
         return fix
 
-    def _extend_trial(self, trial: _Trial, refusal: CreationRefusal) -> Iterator[_Trial]:
+    def _extend_trial(
+        self, proposed: _RefusalEdits, refusal: CreationRefusal
+    ) -> Iterator[_RefusalEdits]:
         """Yield the trial with each edit that may end the refusal, the best first."""
-        new_edits = self._possible_edits(trial, refusal)
-        addressed = trial.addressed | {(refusal.code, refusal.about)}
+        new_edits = self._possible_edits(proposed, refusal)
+        addressed = proposed.addressed | {(refusal.code, refusal.about)}
         # A trial that has raised a quota prefers to raise quotas for further refusals too.
-        raises_quota = RaiseQuota in map(type, trial.edits)
+        raises_quota = RaiseQuota in map(type, proposed.edits)
         new_edits.sort(
             key=lambda edit: (raises_quota and type(edit) is not RaiseQuota, edit.remedy)
         )
         for edit in new_edits:
             of_same_field = [
-                other for other in trial.edits if edited_field(other) == edited_field(edit)
+                other for other in proposed.edits if edited_field(other) == edited_field(edit)
             ]
             last_edit = edit
             if of_same_field:
@@ -373,12 +379,12 @@ class RefusalSolver(Solver[_Trial]):
                     last_edit = replace(
                         edit.for_more_pods(self._wanted_pods), before=earlier.before
                     )
-            kept_edits = (other for other in trial.edits if other not in of_same_field)
-            yield _Trial((*kept_edits, last_edit), addressed=addressed)
+            kept_edits = (other for other in proposed.edits if other not in of_same_field)
+            yield _RefusalEdits((*kept_edits, last_edit), addressed=addressed)
 
-    def _possible_edits(self, trial: _Trial, refusal: CreationRefusal) -> list[Edit]:
+    def _possible_edits(self, proposed: _RefusalEdits, refusal: CreationRefusal) -> list[Edit]:
         """Return the edits that may end a refusal which remains after the trial's edits."""
-        workload, snapshot = self._apply(trial.edits)
+        workload, snapshot = self._apply(proposed.edits)
         edits = list(
             edits_against_refusal(refusal, workload, Admission(snapshot, self._plane.server))
         )
@@ -390,7 +396,7 @@ class RefusalSolver(Solver[_Trial]):
                     # kschedx's pod type lacks serviceAccountName, so that needs its own edit.
                     is_account = refusal.code == NO_SERVICE_ACCOUNT
                     edits.append(CorrectServiceAccount(edit) if is_account else edit)
-        elif self._is_rollout and not trial.edits:
+        elif self._is_rollout and not proposed.edits:
             # A rollout that stops old pods first needs less of the quota.
             is_quota_full = isinstance(refusal, QuotaRefusal) and bool(refusal.need)
             if is_quota_full and isinstance(workload, Rollable):
@@ -455,7 +461,7 @@ class RefusalSolver(Solver[_Trial]):
     def _tested(self, edits: Edits) -> Fix:
         """Return the edits as a fix, with their simulated outcome if a simulation is possible."""
         if self._goal is not None:
-            return self._goal.tested(self._simulate(edits).trial)
+            return self._goal.tested(self._simulate(edits).proposed)
         fix = Fix(edits).in_doubt().with_rows(_ACCEPTED_ROW, _NOT_SIMULATED_ROW)
         return replace(fix, harm=forbidden_reason(edits, self._pod, self._cluster))
 
@@ -500,7 +506,9 @@ class RefusalSolver(Solver[_Trial]):
             # Later, also try a new node, with which the pod can stay as it is.
             new_node = next((fix.edits for fix in fixes if fix.codes == (AddNode.code,)), None)
             if new_node is not None:
-                self._other_second_steps.append(_Trial((*edits, *new_node), second_step=new_node))
+                self._other_second_steps.append(
+                    _RefusalEdits((*edits, *new_node), second_step=new_node)
+                )
         return combined
 
     def _combine_steps(self, first: Edits, second: Edits) -> Edits:
@@ -524,7 +532,7 @@ def _quota_resource(refusal: CreationRefusal) -> str:
     return refusal.resource.removeprefix("requests.") if isinstance(refusal, QuotaRefusal) else ""
 
 
-def fixes_for_refused_pods(goal: Goal, owner: Owner, review: Review) -> Iterator[Fix]:
+def fixes_for_refused_pods(goal: GoalSearch, owner: Owner, review: Review) -> Iterator[Fix]:
     """Yield the fixes for the workload `owner`, whose pods are refused after the user's change."""
     workload = goal.rollout.worst.item if goal.rollout else goal.workload_after(owner)
     if workload is None:

@@ -10,9 +10,9 @@ from typing import ClassVar, Final
 
 from kschedx.advice.edits.edit import Cost, Edit, Step
 from kschedx.advice.fix import Fix
+from kschedx.advice.problem import Problem
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.base.record import replace
 from kschedx.model.api.json_patch import json_patch
 from kschedx.model.api.meta import Object
@@ -137,7 +137,7 @@ def _higher_maxima(stored: LimitRange, resource: str, pod: Pod) -> Iterator[Edit
             yield RaiseMaximum(stored.namespace, stored.name, place, resource, before, after)
 
 
-def raises_older_maximum(candidate: Fix, problem: ProblemFacts) -> bool:
+def raises_older_maximum(candidate: Fix, problem: Problem) -> bool:
     """Return whether a fix raises a maximum that is older than the amounts which exceed it."""
     if not any(isinstance(edit, RaiseMaximum) for edit in candidate.edits):
         return False

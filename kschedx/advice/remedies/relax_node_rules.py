@@ -18,11 +18,11 @@ from kschedx.advice.edits.edit import Edit, Edits
 from kschedx.advice.edits.nodes import LabelNode
 from kschedx.advice.edits.placement import DropNodeAffinity, DropNodeSelector, WidenNodeAffinity
 from kschedx.advice.fix import Fix
+from kschedx.advice.problem import Problem
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.culprit import DROPS_NODE_RULE, drops_new_rule, takes_back_culprit
-from kschedx.advice.trials.facts import ProblemFacts
-from kschedx.advice.trials.incident import Proposal
+from kschedx.advice.trials.remedy_search import Proposal
 from kschedx.base.similar import typos_and_variants
 from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
@@ -41,7 +41,7 @@ from kschedx.replay.engine.causes.placement import FailedRequirement, NodeAffini
 from kschedx.replay.simulate.effect_reader import active_pods_of
 
 if TYPE_CHECKING:
-    from kschedx.advice.trials.goal import Goal
+    from kschedx.advice.trials.goal import GoalSearch
 
 
 def _edits_for_mismatch(
@@ -116,7 +116,7 @@ def _drop_node_affinity(pod: Pod) -> Iterator[Edit]:
     yield DropNodeAffinity(" or ".join(map(show_node_term, terms)), keys)
 
 
-def drops_rule_that_a_node_meets(candidate: Fix, problem: ProblemFacts) -> bool:
+def drops_rule_that_a_node_meets(candidate: Fix, problem: Problem) -> bool:
     """Return whether a fix drops a selector or affinity that is not new, and matches a node."""
     evidence = problem.evidence
     if evidence is None or candidate.repairs_cause:
@@ -130,7 +130,7 @@ def drops_rule_that_a_node_meets(candidate: Fix, problem: ProblemFacts) -> bool:
     return any(affinity.matches(node) for node in evidence.cluster.nodes.values())
 
 
-def bypasses_pool_that_can_grow(candidate: Fix, problem: ProblemFacts) -> bool:
+def bypasses_pool_that_can_grow(candidate: Fix, problem: Problem) -> bool:
     """Return whether a fix sends the pod to other nodes, although its own node pool can grow.
 
     The pool can grow if another fix, which raises a limit, solves the problem.
@@ -144,7 +144,7 @@ def bypasses_pool_that_can_grow(candidate: Fix, problem: ProblemFacts) -> bool:
     return any(repair.remedy_kind is RemedyKind.RAISE_LIMIT for repair in repairs)
 
 
-def _accept_new_label_value(goal: Goal) -> Iterator[Proposal]:
+def _accept_new_label_value(goal: GoalSearch) -> Iterator[Proposal]:
     """Yield the edits for a workload whose nodes get another value of a label that it selects.
 
     The workload then accepts both the old and the new value. The first node that the user's change

@@ -13,7 +13,7 @@ from kschedx.advice.edits.edit import Edit, Edits
 from kschedx.advice.edits.placement import CountOwnRevision, DropPodAffinity, WidenPodAffinity
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedies.stop_old_pod_first import strategies_without_surge
-from kschedx.advice.trials.incident import Incident, Proposal
+from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.placement import HOSTNAME, REGION, ZONE
@@ -48,30 +48,30 @@ def _drop_affinity(cause: AffinityLabelMissing, _: PodAndRejectingNode) -> Itera
     yield DropPodAffinity(cause.topology_key, cause.selector, anti=False)
 
 
-def _loosen_anti_affinity_of_replicas(incident: Incident) -> Iterator[Proposal]:
+def _loosen_anti_affinity_of_replicas(search: RemedySearch) -> Iterator[Proposal]:
     """Yield the edits for a pod that other pods of its workload keep from a node.
 
     Scheduling one pod does not find them, because the running replicas still repel that pod.
     """
-    workload = incident.workload
-    evidence = incident.evidence
+    workload = search.workload
+    evidence = search.evidence
     if not (isinstance(workload, Rollable) and evidence) or evidence.gets_new_node:
         return
-    if incident.facts.is_cluster_assumed:
+    if search.problem.is_cluster_assumed:
         return  # the real cluster may well have a node for each replica
     if not any(
         isinstance(group.cause, PodAntiAffinityConflict) for group in evidence.remaining_groups
     ):
         return
 
-    if incident.facts.waits_for_old_pods:
+    if search.problem.waits_for_old_pods:
         yield _limit_to_own_revision(workload)
     # The caller simulates each proposal before it resumes this generator, so `has_fix` also knows
     # whether the edits that were just yielded work. If they do, the next set is not needed.
-    if not incident.has_fix(DropPodAffinity.code):
+    if not search.has_fix(DropPodAffinity.code):
         for edits in with_preferred_anti_affinity(workload):
             yield edits
-            if incident.has_fix(PreferAntiAffinity.code):
+            if search.has_fix(PreferAntiAffinity.code):
                 return
 
 

@@ -13,7 +13,7 @@ from kschedx.advice.edits.edit import CountEdit, Edit, Wording
 from kschedx.advice.edits.placement import CountOwnRevision, HonorTaints, SpreadEdit
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.trials.incident import Incident, Proposal
+from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.base.record import replace
 from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.diagnosis.rows.row import Label, Row
@@ -110,13 +110,13 @@ def _edits_for_missing_label(cause: SpreadLabelMissing, _: PodAndRejectingNode) 
     yield SpreadIfPossible(cause.topology_key)
 
 
-def _loosen_all_constraints(incident: Incident) -> Iterator[Proposal]:
+def _loosen_all_constraints(search: RemedySearch) -> Iterator[Proposal]:
     """Yield the edits of all constraints at once, as each may stop another pod of the workload."""
-    workload = incident.workload
-    if not (isinstance(workload, Rollable) and incident.is_rejected_for(SkewTooLarge)):
+    workload = search.workload
+    if not (isinstance(workload, Rollable) and search.is_rejected_for(SkewTooLarge)):
         return
     spec = workload.template.spec
-    if incident.facts.waits_for_old_pods:
+    if search.problem.waits_for_old_pods:
         # The pods of the old revision count towards the skew, unless matchLabelKeys excludes them.
         label = workload.revision_label
         edits = (

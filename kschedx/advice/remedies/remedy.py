@@ -23,8 +23,8 @@ from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.replay.engine.attempt import Attempt
 
 if TYPE_CHECKING:
-    from kschedx.advice.trials.goal import Goal
-    from kschedx.advice.trials.incident import Incident, Proposal
+    from kschedx.advice.trials.goal import GoalSearch
+    from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 
 
 RejectionProposer = Callable[[Any, PodAndRejectingNode], Iterable[Edit]]
@@ -47,13 +47,13 @@ def _propose_nothing(*_: object) -> tuple[()]:
 class Remedy(Record, kw_only=True):
     """The functions with which one remedy proposes edits. Those that it omits propose nothing."""
 
-    propose: Callable[[Incident], Iterable[Proposal]] = _propose_nothing
+    propose: Callable[[RemedySearch], Iterable[Proposal]] = _propose_nothing
     """Yields whole fixes for a workload whose pods do not run, now or after a change.
 
     The fixes are simulated in order. Among those with the same kinds of edits, only the first that
     works is kept, so the mildest should come first.
     """
-    revise: Callable[[Incident], Iterable[Proposal]] = _propose_nothing
+    revise: Callable[[RemedySearch], Iterable[Proposal]] = _propose_nothing
     """Yields fixes as `propose` does, but is called after all remedies, to replace their fixes."""
     against_rejection: ByClass[RejectionProposer] = field(default_factory=dict)
     """By the class of a cause for which a node rejects a pod, a function that yields edits.
@@ -73,7 +73,7 @@ class Remedy(Record, kw_only=True):
 
     Another refusal may follow, so `refusal_search` chains the edits of all remedies.
     """
-    against_risk: Mapping[RiskCode, Callable[[Goal], Iterable[Proposal]]] = field(
+    against_risk: Mapping[RiskCode, Callable[[GoalSearch], Iterable[Proposal]]] = field(
         default_factory=dict
     )
     """By the risk of a user's change, such as an outage, a function that yields whole fixes."""

@@ -19,7 +19,7 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trial import Proof
-from kschedx.advice.trials.goal import Goal
+from kschedx.advice.trials.goal import GoalSearch
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import replace
@@ -43,7 +43,7 @@ from kschedx.replay.simulate.stopped_actors import runs_etcd
 from kschedx.replay.simulate.world import World
 
 
-def propose_out_of_service_taint(goal: Goal) -> Iterator[ProposedEdits]:
+def propose_out_of_service_taint(goal: GoalSearch) -> Iterator[ProposedEdits]:
     """Yield a trial of the same failure, in which the failed nodes get the out-of-service taint.
 
     That helps if their pods are never evicted, or stay Terminating and block their replacements.
@@ -61,7 +61,7 @@ def propose_out_of_service_taint(goal: Goal) -> Iterator[ProposedEdits]:
         yield ProposedEdits((RepairFailedNodes(),), scenario=repaired)
 
 
-def has_volume_in_lost_zone(goal: Goal) -> bool:
+def has_volume_in_lost_zone(goal: GoalSearch) -> bool:
     """Return whether the workload has a volume that only the nodes of a lost zone can reach."""
     return bool(
         goal.run.world.lost_zones and describe_unreachable_volume(goal.run.world, goal.owner)

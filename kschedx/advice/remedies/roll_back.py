@@ -12,12 +12,12 @@ from kschedx.advice.edits.deletions import RecreatePods
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.edits.rollback import UndoRollout
 from kschedx.advice.fix import Fix
+from kschedx.advice.problem import Problem
 from kschedx.advice.remedies.diagnosis_steps.proposals import proposals_for
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trial import Proof
-from kschedx.advice.trials.facts import ProblemFacts
-from kschedx.advice.trials.incident import Incident, Proposal
 from kschedx.advice.trials.outcomes import OutcomeSimulator
+from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.diagnosis.explain.situation import LACKS_A_NODE
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.rollable import Rollable
@@ -26,10 +26,10 @@ from kschedx.model.cluster.ownership import rollable_owner
 from kschedx.model.cluster.revisions import is_in_unproven_rollout
 
 
-def _propose(incident: Incident) -> Iterator[Proposal]:
+def _propose(search: RemedySearch) -> Iterator[Proposal]:
     """Yield a rollback if a new revision's first pod gets no node, or the diagnosis suggests it."""
-    investigation = incident.investigation
-    if investigation is None or incident.is_foreseen or incident.outcomes is None:
+    investigation = search.investigation
+    if investigation is None or search.is_foreseen or search.outcomes is None:
         return
     evidence = investigation.evidence
     workload = rollable_owner(evidence.pod, evidence.snapshot)
@@ -46,7 +46,7 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
     is_suggested = any(step.edits == (undo,) for step in proposals_for(investigation).manual_steps)
     if not (stops_new_revision or is_suggested):
         return
-    if fix := rollback_fix(undo, evidence.pod, workload, incident.outcomes):
+    if fix := rollback_fix(undo, evidence.pod, workload, search.outcomes):
         yield fix
 
 
@@ -74,12 +74,12 @@ def _rolls_back(candidate: Fix) -> bool:
     return any(type(edit) is UndoRollout for edit in candidate.all_edits)
 
 
-def rolls_back_blameless_revision(candidate: Fix, problem: ProblemFacts) -> bool:
+def rolls_back_blameless_revision(candidate: Fix, problem: Problem) -> bool:
     """Return whether a fix rolls the workload back, although another object is to blame."""
     return problem.culprit is not None and not problem.culprit.is_own and _rolls_back(candidate)
 
 
-def rolls_back_in_vain(candidate: Fix, problem: ProblemFacts) -> bool:
+def rolls_back_in_vain(candidate: Fix, problem: Problem) -> bool:
     """Return whether a fix rolls back, and the next rollout of that revision gets stuck too."""
     is_stuck_again = candidate.outcome is not None and candidate.outcome.next_rollout is not None
     return problem.waits_for_old_pods and is_stuck_again and _rolls_back(candidate)

@@ -14,10 +14,10 @@ from kschedx.advice.edits.moves import HoldPods
 from kschedx.advice.edits.other_request import LowerOtherRequest
 from kschedx.advice.edits.workloads import ScaleDown
 from kschedx.advice.fix import Fix
+from kschedx.advice.problem import Problem
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trials.culprit import changes_taken_back
-from kschedx.advice.trials.facts import ProblemFacts
-from kschedx.advice.trials.incident import Incident, Proposal
+from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.diagnosis.explain.forecasts.higher_priority import MAX_USER_PRIORITY
 from kschedx.model.api.quantity import CPU, MEMORY
 from kschedx.model.api.workloads.workload import Workload
@@ -39,31 +39,28 @@ Those that remove fewer and smaller pods are tried first.
 """
 
 
-def _is_worth_trying(incident: Incident) -> bool:
+def _is_worth_trying(search: RemedySearch) -> bool:
     """Return whether a scale-down of other workloads could end up in the answer."""
-    if not incident.is_rollout_stuck or Ability.FILTER_NODE not in incident.scheduler.abilities:
+    if not search.is_rollout_stuck or Ability.FILTER_NODE not in search.scheduler.abilities:
         return False
     # --details lists the fix even if better ones exist. A large cluster, in which answers name
     # pools, is the exception: there, some unrelated workload could always be shrunk.
-    if (
-        incident.wants_details
-        and not TargetPools(incident.pod, incident.cluster).prefers_pool_names
-    ):
+    if search.wants_details and not TargetPools(search.pod, search.cluster).prefers_pool_names:
         return True
-    harmless_fixes = (fix for fix in incident.fixes if not (fix.harm or any(fix.losses())))
+    harmless_fixes = (fix for fix in search.fixes if not (fix.harm or any(fix.losses())))
     return not any(fix.counts_as_solution for fix in harmless_fixes)
 
 
-def _propose(incident: Incident) -> Iterator[Proposal]:
+def _propose(search: RemedySearch) -> Iterator[Proposal]:
     """Yield the smallest scale-downs of other workloads that let the waiting pod fit a node."""
-    evidence = incident.evidence
-    if evidence is None or incident.outcomes is None or not _is_worth_trying(incident):
+    evidence = search.evidence
+    if evidence is None or search.outcomes is None or not _is_worth_trying(search):
         return
-    filters = incident.scheduler.rules_if_tried(evidence.attempt.pod, evidence.cluster)
+    filters = search.scheduler.rules_if_tried(evidence.attempt.pod, evidence.cluster)
     if filters is None:
         return
     # A simulated world also has the pods of missing nodes, which a scale-down deletes too.
-    world = World(incident.outcomes.control_plane, incident.cluster.snapshot, Timing())
+    world = World(search.outcomes.control_plane, search.cluster.snapshot, Timing())
     pods = world.store.pods
 
     def frees_enough(edits: Sequence[ScaleDown]) -> bool:
@@ -77,12 +74,12 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
                 return True
         return False
 
-    scale_downs = list(_possible_scale_downs(world, incident.workload))
+    scale_downs = list(_possible_scale_downs(world, search.workload))
     edit_sets: list[tuple[ScaleDown, ...]] = [(edit,) for edit in scale_downs]
     edit_sets += _combinations_on_one_node(scale_downs, world)
     sufficient = sorted(filter(frees_enough, edit_sets), key=lambda edits: _size(edits, world))
     for edits in sufficient[:_MAX_SCALE_DOWN_REPLAYS]:
-        if not incident.has_fix(ScaleDown.code):
+        if not search.has_fix(ScaleDown.code):
             yield edits
 
 
@@ -141,7 +138,7 @@ def _possible_scale_downs(world: World, waiting: Workload | None) -> Iterator[Sc
             yield ScaleDown(target.kind, key, target.replicas - count, deleted)
 
 
-def stops_other_workload(candidate: Fix, problem: ProblemFacts) -> bool:
+def stops_other_workload(candidate: Fix, problem: Problem) -> bool:
     """Return whether a fix takes too much from another workload to be shown by default.
 
     It does if that workload has a system priority, is scaled to zero, or is scaled down although it

@@ -14,7 +14,7 @@ from kschedx.advice.edits.edit import Cost, Edit, Step, Wording, WorkloadT
 from kschedx.advice.edits.workloads import SetStrategy
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.trials.incident import Incident, Proposal
+from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.diagnosis.explain.diagnoses.waiting import RolloutStuck
 from kschedx.model.api.json_patch import apply_patch
@@ -26,7 +26,7 @@ from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.views import ClusterView
 
 if TYPE_CHECKING:
-    from kschedx.advice.trials.goal import Goal
+    from kschedx.advice.trials.goal import GoalSearch
 
 _MAX_UNAVAILABLE_TRIED: Final = 2
 """The highest maxUnavailable that is proposed together with maxSurge 0."""
@@ -87,18 +87,18 @@ def leaner_strategies(workload: Rollable) -> Iterator[SetStrategy | ChangeStrate
     yield from strategies_without_surge(workload)
 
 
-def _propose_for_blocked_rollout(incident: Incident) -> Iterator[Proposal]:
+def _propose_for_blocked_rollout(search: RemedySearch) -> Iterator[Proposal]:
     """Yield each leaner strategy, if a rollout is stuck while it keeps its old pods."""
-    workload = incident.workload
-    diagnosis = incident.investigation.diagnosis if incident.investigation else None
+    workload = search.workload
+    diagnosis = search.investigation.diagnosis if search.investigation else None
     if isinstance(diagnosis, RolloutStuck) and diagnosis.domains:
         return  # anti-affinity needs more nodes or zones than there are, even without old pods
-    if isinstance(workload, Rollable) and incident.has_old_pods_in_the_way:
+    if isinstance(workload, Rollable) and search.has_old_pods_in_the_way:
         for edit in leaner_strategies(workload):
             yield (edit,)
 
 
-def _propose_for_next_rollout(goal: Goal) -> Iterator[Proposal]:
+def _propose_for_next_rollout(goal: GoalSearch) -> Iterator[Proposal]:
     """Yield each leaner strategy, for a change after which the next rollout would get stuck."""
     workload = goal.workload_after()
     if isinstance(workload, Rollable):

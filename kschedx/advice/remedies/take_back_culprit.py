@@ -26,7 +26,7 @@ from kschedx.advice.kubectl import checks
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.fix_rule import DOES_NOT_HELP
-from kschedx.advice.trials.incident import Incident, Proposal
+from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.base.record import Record, replace
 from kschedx.base.words import join_names
 from kschedx.diagnosis.explain.history.change import ChangeCode, Suspect
@@ -252,27 +252,27 @@ class CulpritEdits(Record):
         return [live.key for live in order]
 
 
-def _propose(incident: Incident) -> Iterator[Proposal]:
+def _propose(search: RemedySearch) -> Iterator[Proposal]:
     """Yield a fix for each way to undo the blamed changes, and record the ways that fail."""
-    culprit = incident.facts.culprit
-    outcomes = incident.outcomes
-    if culprit is None or outcomes is None or incident.is_foreseen or incident.waiting_is_enough:
+    culprit = search.problem.culprit
+    outcomes = search.outcomes
+    if culprit is None or outcomes is None or search.is_foreseen or search.waiting_is_enough:
         return
-    pod = incident.pod
-    cluster = incident.cluster
+    pod = search.pod
+    cluster = search.cluster
 
     def fits(edits: Edits) -> bool:
         _, after = apply_all(edits, pod, cluster)
-        return bool(incident.scheduler.attempt(after.view(pod), after, dry_runs=False).winners)
+        return bool(search.scheduler.attempt(after.view(pod), after, dry_runs=False).winners)
 
     was_preempted = any(change.code is ChangeCode.PREEMPTED for change in culprit.changes)
     for suspects in culprit.undo_alternatives:
         is_cordon = len(suspects) == 1 and suspects[0].change.code == ChangeCode.CORDONED
-        if is_cordon and incident.has_fix(Uncordon.code):
+        if is_cordon and search.has_fix(Uncordon.code):
             continue  # another fix already uncordons the nodes that are needed
         fix = None
         for edits in edits_to_take_back(suspects, pod, cluster, outcomes.control_plane, fits):
-            fix = incident.tested(Fix(edits, stated_kind=remedy_kind_of(edits)))
+            fix = search.tested(Fix(edits, stated_kind=remedy_kind_of(edits)))
             if fix.solves_problem:
                 yield fix
                 break
@@ -281,11 +281,11 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
             # decides who gets it. The fix says so, and is still the obvious move.
             yield fix.with_rows(_MAY_PREEMPT_AGAIN)
         elif fix and fix.is_partial:
-            incident.review.reject(fix, DOES_NOT_HELP)
-            if incident.review.would_show(fix):
+            search.review.reject(fix, DOES_NOT_HELP)
+            if search.review.would_show(fix):
                 # The answer then says that undoing their change is no longer enough.
                 authors = [suspect.change.who for suspect in suspects]
-                incident.review.undone_in_vain.append(join_names(authors))
+                search.review.undone_in_vain.append(join_names(authors))
     yield from map(Fix.of_manual_step, steps_for_limit_range_defaults(culprit.causes))
 
 

@@ -24,7 +24,7 @@ from kschedx.replay.engine.causes.placement import UntoleratedTaint
 from kschedx.replay.simulate.effect_reader import active_pods_of
 
 if TYPE_CHECKING:
-    from kschedx.advice.trials.goal import Goal
+    from kschedx.advice.trials.goal import GoalSearch
 
 
 def lasting_taint_of(cause: UntoleratedTaint) -> Taint | None:
@@ -39,7 +39,7 @@ def _tolerate_taint(cause: UntoleratedTaint, _: PodAndRejectingNode) -> Iterator
         yield AddToleration(taint)
 
 
-def _tolerate_new_taints(goal: Goal) -> Iterator[Edits]:
+def _tolerate_new_taints(goal: GoalSearch) -> Iterator[Edits]:
     """Yield the tolerations with which a workload stays on its nodes.
 
     Either the change taints those nodes, or it removes a toleration from the workload.

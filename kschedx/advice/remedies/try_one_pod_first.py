@@ -12,15 +12,15 @@ from typing import TYPE_CHECKING, Final
 
 from kschedx.advice.edits.workloads import SetPartition
 from kschedx.advice.remedies.remedy import Remedy
-from kschedx.advice.trials.incident import Proposal
+from kschedx.advice.trials.remedy_search import Proposal
 from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.model.snapshot.snapshot import key_of
 
 if TYPE_CHECKING:
-    from kschedx.advice.trials.goal import Goal
+    from kschedx.advice.trials.goal import GoalSearch
 
 
-def _set_partition(goal: Goal) -> Iterator[Proposal]:
+def _set_partition(goal: GoalSearch) -> Iterator[Proposal]:
     stuck = goal.rollout
     # With `pods_assumed_not_to_recover`, the rollout is stuck only on the assumption that they
     # never recover.

@@ -11,7 +11,7 @@ from kschedx.advice.edits.edit import Edit
 from kschedx.advice.edits.nodes import Uncordon
 from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.remedy import Remedy
-from kschedx.advice.trials.incident import Incident, Proposal
+from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.model.api.node import UNSCHEDULABLE
 from kschedx.model.cluster.ownership import pods_of
@@ -28,29 +28,29 @@ def _uncordon_for_taint(cause: UntoleratedTaint, rejected: PodAndRejectingNode) 
         yield Uncordon(rejected.node.name)
 
 
-def _with_nodes_of_old_pods(incident: Incident) -> Iterator[Proposal]:
+def _with_nodes_of_old_pods(search: RemedySearch) -> Iterator[Proposal]:
     """Replace an uncordon after which the rollout would stop at the next cordoned node.
 
     A rollout replaces the running pods too, and a volume may tie each of them to its node.
     """
-    if incident.workload is None:
+    if search.workload is None:
         return
-    cluster = incident.cluster
-    used_nodes = {pod.spec.node_name for pod in pods_of(cluster.snapshot, incident.workload)}
+    cluster = search.cluster
+    used_nodes = {pod.spec.node_name for pod in pods_of(cluster.snapshot, search.workload)}
     uncordons = [
         Uncordon(name)
         for name in sorted(used_nodes)
         if name in cluster.nodes and cluster.nodes[name].node.spec.unschedulable
     ]
-    for fix in list(incident.fixes):
+    for fix in list(search.fixes):
         if fix.solves_problem or set(fix.codes) != {Uncordon.code}:
             continue
         further = [edit for edit in uncordons if edit not in fix.edits]
         if not further:
             continue
-        wider_fix = incident.tested(Fix((*fix.edits, *further)))
+        wider_fix = search.tested(Fix((*fix.edits, *further)))
         if wider_fix.solves_problem:
-            incident.withdraw(fix)
+            search.withdraw(fix)
             yield wider_fix
             return
 

@@ -25,8 +25,8 @@ from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.edits.rollback import ScaleBack, UndoOtherRollout, UndoRollout
 from kschedx.advice.edits.workloads import RaiseQuota, ReduceReplicas
 from kschedx.advice.fix import Fix
+from kschedx.advice.problem import Problem
 from kschedx.advice.trial import Losses
-from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.diagnosis.explain.history.change import ChangeCode, RecentChange, Suspect
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.core import Namespace
@@ -44,7 +44,7 @@ DROPS_NODE_RULE: Final = (DropNodeSelector, DropNodeAffinity, WidenNodeAffinity)
 KEEPS_PLACE: Final = Row(Label.RESULT, "pods of lower priority cannot take its place again")
 
 
-def outranks_displacers(candidate: Fix, problem: ProblemFacts) -> bool:
+def outranks_displacers(candidate: Fix, problem: Problem) -> bool:
     """Return whether the fix raises the pod's priority above that of the pods in its place."""
     edit = candidate.edits[0]
     other_pods = pods_in_its_place(problem)
@@ -53,12 +53,12 @@ def outranks_displacers(candidate: Fix, problem: ProblemFacts) -> bool:
     return all(pod.priority < edit.priority for pod in other_pods)
 
 
-def _causes_of(problem: ProblemFacts) -> Sequence[Suspect]:
+def _causes_of(problem: Problem) -> Sequence[Suspect]:
     """Return the changes that are to blame for the problem; empty if none is known."""
     return problem.culprit.causes if problem.culprit else ()
 
 
-def changes_taken_back(candidate: Fix, problem: ProblemFacts) -> list[Suspect]:
+def changes_taken_back(candidate: Fix, problem: Problem) -> list[Suspect]:
     """Return those of the culprit's changes that the fix takes back, or keeps in check."""
     edits = candidate.all_edits
     undone = []
@@ -68,12 +68,12 @@ def changes_taken_back(candidate: Fix, problem: ProblemFacts) -> list[Suspect]:
     return undone
 
 
-def takes_back_culprit(candidate: Fix, problem: ProblemFacts) -> bool:
+def takes_back_culprit(candidate: Fix, problem: Problem) -> bool:
     """Return whether the fix takes back any change of the culprit."""
     return bool(changes_taken_back(candidate, problem))
 
 
-def drops_new_rule(edit: Edit, problem: ProblemFacts) -> bool:
+def drops_new_rule(edit: Edit, problem: Problem) -> bool:
     """Return whether the edit loosens a selector or affinity that the workload's change added."""
     if not isinstance(edit, DROPS_NODE_RULE) or problem.earlier_template is None:
         return False
@@ -84,7 +84,7 @@ def drops_new_rule(edit: Edit, problem: ProblemFacts) -> bool:
     return RequiredNodeAffinity.of(edit.apply_to_pod(old_pod)) == RequiredNodeAffinity.of(old_pod)
 
 
-def _drops_changed_selector(edit: Edit, problem: ProblemFacts) -> bool:
+def _drops_changed_selector(edit: Edit, problem: Problem) -> bool:
     """Return whether the edit drops a key that the nodeSelector had before, with another value."""
     earlier = problem.earlier_template
     if not (earlier and isinstance(edit, DropNodeSelector)):
@@ -92,19 +92,19 @@ def _drops_changed_selector(edit: Edit, problem: ProblemFacts) -> bool:
     return edit.key in earlier.spec.node_selector
 
 
-def removes_safeguard(candidate: Fix, problem: ProblemFacts) -> bool:
+def removes_safeguard(candidate: Fix, problem: Problem) -> bool:
     """Return whether the fix takes back a change that protects the cluster, such as a new taint."""
     changes = problem.culprit.changes if problem.culprit else ()
     return any(_removes_safeguard(changes, edit) for edit in candidate.all_edits)
 
 
-def pods_in_its_place(problem: ProblemFacts) -> Sequence[Pod]:
+def pods_in_its_place(problem: Problem) -> Sequence[Pod]:
     """Return the pods that have taken the pod's place, or have preempted its predecessor."""
     displacement = problem.culprit.displacement if problem.culprit else None
     return displacement.pods if displacement else ()
 
 
-def _changes_of_other_workloads(problem: ProblemFacts) -> list[Suspect]:
+def _changes_of_other_workloads(problem: Problem) -> list[Suspect]:
     """Return the culprit's changes that have added or changed pods of other workloads."""
     return [
         suspect
@@ -113,23 +113,23 @@ def _changes_of_other_workloads(problem: ProblemFacts) -> list[Suspect]:
     ]
 
 
-def blamed_pods(problem: ProblemFacts) -> Sequence[Pod]:
+def blamed_pods(problem: Problem) -> Sequence[Pod]:
     """Return the pods of the other workloads that are to blame."""
     return [pod for suspect in _changes_of_other_workloads(problem) for pod in suspect.pods]
 
 
-def blamed_workloads(problem: ProblemFacts) -> set[ObjectName]:
+def blamed_workloads(problem: Problem) -> set[ObjectName]:
     """Return the workloads of `blamed_pods`."""
     return _workloads_of(blamed_pods(problem), problem)
 
 
-def _workloads_of(pods: Iterable[Pod], problem: ProblemFacts) -> set[ObjectName]:
+def _workloads_of(pods: Iterable[Pod], problem: Problem) -> set[ObjectName]:
     if problem.cluster is None:
         return set()
     return {top_workload(pod, problem.cluster.snapshot) for pod in pods}
 
 
-def workloads_left_short(effects: Iterable[Effect], problem: ProblemFacts) -> list[Effect]:
+def workloads_left_short(effects: Iterable[Effect], problem: Problem) -> list[Effect]:
     """Return the effects that show that a fix only moves the shortage to another workload.
 
     An effect is what happens to one workload's Ready pods. A workload that is to blame may end with
@@ -145,13 +145,13 @@ def workloads_left_short(effects: Iterable[Effect], problem: ProblemFacts) -> li
     return list(filter(is_left_short, effects))
 
 
-def passes_shortage_on(candidate: Fix, problem: ProblemFacts) -> bool:
+def passes_shortage_on(candidate: Fix, problem: Problem) -> bool:
     """Return whether the fix costs other workloads pods, or leaves the culprit without any."""
     has_other_losses = candidate.losses(blamed_workloads(problem)).short > 0
     return has_other_losses or bool(workloads_left_short(candidate.trial.effects, problem))
 
 
-def losses_of(candidate: Fix, problem: ProblemFacts) -> Losses:
+def losses_of(candidate: Fix, problem: Problem) -> Losses:
     """Count the workloads that the fix harms, without culprits that only give back their gain.
 
     If the fix takes more than that from any culprit whose change it undoes, all culprits count.
@@ -170,7 +170,7 @@ def losses_of(candidate: Fix, problem: ProblemFacts) -> Losses:
     return candidate.losses(_workloads_of(pods, problem))
 
 
-def _only_gives_back(candidate: Fix, suspect: Suspect, problem: ProblemFacts) -> bool:
+def _only_gives_back(candidate: Fix, suspect: Suspect, problem: Problem) -> bool:
     """Return whether the suspect's workload keeps the pods that it had before its change.
 
     Return False in any case if it outranks the waiting pod, is a DaemonSet, or has no controller.
@@ -204,7 +204,7 @@ def outbids(edit: RaisePriority, others: Iterable[Pod]) -> bool:
     )
 
 
-def _is_undone_by(suspect: Suspect, edit: Edit, problem: ProblemFacts) -> bool:
+def _is_undone_by(suspect: Suspect, edit: Edit, problem: Problem) -> bool:
     """Return whether the edit takes back the suspect's change, or keeps its pods in check."""
     change = suspect.change
     if suspect.is_own:

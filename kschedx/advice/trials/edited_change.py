@@ -25,7 +25,7 @@ from kschedx.replay.simulate.scenario import PlainChange, Scenario, Simulated
 
 
 def edit_change(
-    goal: RiskOfChange, trial: ProposedEdits, edits_of_others: Mapping[Owner, Edits]
+    goal: RiskOfChange, proposed: ProposedEdits, edits_of_others: Mapping[Owner, Edits]
 ) -> tuple[Scenario, Simulated | None]:
     """Return the user's change with the trial's edits, and the preparation for it.
 
@@ -35,8 +35,8 @@ def edit_change(
     `goal` has the change and the workload at risk. `edits_of_others` has the same fix for each
     other workload that has the same risk.
     """
-    edits = trial.edits
-    owner = trial.owner or goal.owner
+    edits = proposed.edits
+    owner = proposed.owner or goal.owner
     scenario = _with_later_edits(goal, edits)
     edits_before_change = tuple(edit for edit in edits if not goal.must_follow_script(edit))
     _, edited_cluster = apply_all(edits_before_change, goal.pod(owner), goal.cluster)

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from typing import Final
 
 from kschedx.advice.fix import Fix, Relation
-from kschedx.advice.trials.facts import ProblemFacts
+from kschedx.advice.problem import Problem
 from kschedx.base.record import Record
 
 
@@ -20,7 +20,7 @@ class FixRule(Record):
     """The rule's name in JSON. Names never change."""
     reason: str
     """A sentence for users, which --details and docs/fixes.md print."""
-    is_broken: Callable[[Fix, ProblemFacts], bool] = lambda *_: False
+    is_broken: Callable[[Fix, Problem], bool] = lambda *_: False
     """Returns whether a candidate breaks the rule. By default, other code has to decide that."""
     needs_simulation: bool = True
     """Whether `is_broken` can be asked only after the candidate has been simulated."""

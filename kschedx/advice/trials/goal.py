@@ -1,10 +1,10 @@
 """Tests fixes for one risk of the user's planned change, by simulating that change again.
 
-The `Goal` is that the risk goes away, such as "the rollout of web gets stuck". A `ProposedEdits` is
-a set of edits that may achieve that, such as a lower request. `Goal.simulate` runs the change with
-those edits, and returns a `SimulatedTrial`, which says whether the goal is reached and at what
-cost. Kubernetes leaves the order of many events open, so a trial has to work in more than one
-order.
+The `GoalSearch` is that the risk goes away, such as "the rollout of web gets stuck". A
+`ProposedEdits` is a set of edits that may achieve that, such as a lower request.
+`GoalSearch.simulate` runs the change with those edits, and returns a `SimulatedEdits`, which says
+whether the goal is reached and at what cost. Kubernetes leaves the order of many events open, so a
+trial has to work in more than one order.
 
 In a simulation, `world` is the cluster at the end, and `world.subjects` are the workloads that the
 change writes. `goal.rollout` is set only if the risk is a stuck rollout, and `goal.drain` only if
@@ -68,14 +68,14 @@ from kschedx.replay.simulate.scenario import Simulated
 from kschedx.replay.simulate.world import World
 
 
-class Goal(RiskOfChange):
+class GoalSearch(RiskOfChange):
     """The task of removing one risk. The search for fixes records its progress in it."""
 
     result: ChangeResult | None = None
     """The risks that were found in `run`, if they are at hand; otherwise they are found again."""
     orders: Sequence[Choices] = ()
     """The other orders of events in which the change without a fix was simulated."""
-    same_cause_goals: Sequence[Goal] = ()
+    same_cause_goals: Sequence[GoalSearch] = ()
     """The goals of other workloads with the same risk and cause. A fix should help them all."""
     wants_all: bool = True
     """Whether the user also wants the fixes that the short answer has no place for."""
@@ -89,11 +89,11 @@ class Goal(RiskOfChange):
     """The edits that cannot go far enough, by their codes. They take precedence over `failed`."""
     obstacles: dict[frozenset[FunnelStage], Evidence] = field(default_factory=dict)
     """A Pending pod for each kind of cause that a rollout meets while nodes are added for it."""
-    simulated_trials: dict[tuple[Edits, Owner, bool], SimulatedTrial] = field(default_factory=dict)
+    simulations: dict[tuple[Edits, Owner, bool], SimulatedEdits] = field(default_factory=dict)
     """The cache of `simulate`, by the trial's edits, its workload and its `is_for_one_workload`."""
 
     @classmethod
-    def of_rollout(cls, stuck: StuckRollout) -> Goal:
+    def of_rollout(cls, stuck: StuckRollout) -> GoalSearch:
         """Return the goal that a stuck rollout completes."""
         risk = stuck_workload_risk(stuck.worst.owner)
         return cls(risk, stuck.worst, AssessmentOptions(looks_ahead=False), rollout=stuck)
@@ -112,63 +112,69 @@ class Goal(RiskOfChange):
         return investigate(replace(with_autoscaler(evidence, self.run.world), planned=True))
 
     @cached_property
-    def without_edits(self) -> SimulatedTrial:
+    def without_edits(self) -> SimulatedEdits:
         """The change as the user has planned it, in the form of a trial without edits."""
-        return SimulatedTrial(self, ProposedEdits(()), self.run)
+        return SimulatedEdits(self, ProposedEdits(()), self.run)
 
-    def simulate(self, trial: ProposedEdits) -> SimulatedTrial:
+    def simulate(self, proposed: ProposedEdits) -> SimulatedEdits:
         """Simulate the change with the trial's edits. The result is cached.
 
         It runs in the order of events that had the risk. If the edits work there, it also runs in
         the least favourable order, and that run is returned if they fail in it.
         """
-        if not trial.edits:
+        if not proposed.edits:
             return self.without_edits
-        key = trial.edits, trial.owner or self.owner, trial.is_for_one_workload
-        if key not in self.simulated_trials:
+        key = proposed.edits, proposed.owner or self.owner, proposed.is_for_one_workload
+        if key not in self.simulations:
             preparation: Simulated | None = None
-            if trial.scenario:
-                scenario = trial.scenario
+            if proposed.scenario:
+                scenario = proposed.scenario
             else:
-                scenario, preparation = edit_change(self, trial, self.edits_of_others(trial))
+                scenario, preparation = edit_change(self, proposed, self.edits_of_others(proposed))
             risky_order = self.run.world.choices
-            tried = SimulatedTrial(
-                self, trial, scenario.simulate(risky_order.repeat()), preparation
+            tried = SimulatedEdits(
+                self, proposed, scenario.simulate(risky_order.repeat()), preparation
             )
             if not risky_order.least_favourable and tried.reaches_goal:
                 least_favourable = replace(tried, simulated_part=scenario.simulate())
                 if not least_favourable.reaches_goal:
                     tried = least_favourable
-            self.simulated_trials[key] = tried
-        return self.simulated_trials[key]
+            self.simulations[key] = tried
+        return self.simulations[key]
 
-    def edits_of_others(self, trial: ProposedEdits) -> dict[Owner, Edits]:
+    def edits_of_others(self, proposed: ProposedEdits) -> dict[Owner, Edits]:
         """Return the trial's edits, adapted to each workload of `same_cause_goals` they fit."""
-        if trial.is_for_one_workload or trial.scenario or trial.owner not in (None, self.owner):
+        if (
+            proposed.is_for_one_workload
+            or proposed.scenario
+            or proposed.owner not in (None, self.owner)
+        ):
             return {}
         edits_by_owner = {}
         for other in self.same_cause_goals:
             workload = other.workload_after()
             if workload is None:
                 continue
-            adapted = (edit.for_workload(workload, other.workload_before()) for edit in trial.edits)
+            adapted = (
+                edit.for_workload(workload, other.workload_before()) for edit in proposed.edits
+            )
             if edits := tuple(filter(None, adapted)):
                 edits_by_owner[other.owner] = edits
         return edits_by_owner
 
-    def is_as_good(self, trial: ProposedEdits, edits: Edits) -> bool:
+    def is_as_good(self, proposed: ProposedEdits, edits: Edits) -> bool:
         """Return whether `edits` reach the goal, at no higher cost than the trial's own edits.
 
         If the trial's own edits fail, it is enough that `edits` reach the goal.
         """
-        original = self.simulate(trial)
-        variant = self.simulate(replace(trial, edits=edits))
+        original = self.simulate(proposed)
+        variant = self.simulate(replace(proposed, edits=edits))
         if not (original.reaches_goal and variant.reaches_goal) or original is variant:
             return variant.reaches_goal
         if self.rollout is None or original.rollout is None or variant.rollout is None:
             return len(variant.risks) <= len(original.risks)
         outcome = variant.outcome
-        cut_resources = {edit.resource for edit in trial.edits if isinstance(edit, LowerRequest)}
+        cut_resources = {edit.resource for edit in proposed.edits if isinstance(edit, LowerRequest)}
         if (
             cut_resources
             and (investigation := self.rollout.pending_investigation)
@@ -182,13 +188,13 @@ class Goal(RiskOfChange):
             and original.rollout.run.outcome is variant.rollout.run.outcome
         )
 
-    def tested(self, trial: ProposedEdits) -> Fix:
+    def tested(self, proposed: ProposedEdits) -> Fix:
         """Return the trial as a possible fix, with its outcome and any reason not to make it."""
-        tried = self.simulate(trial)
-        edits = trial.edits
-        model = trial.source_candidate
+        tried = self.simulate(proposed)
+        edits = proposed.edits
+        model = proposed.source_fix
         still_failing = tried.still_failing
-        fix = Fix(edits, stated_kind=self.kind_of(trial)).with_outcome(tried.outcome)
+        fix = Fix(edits, stated_kind=self.kind_of(proposed)).with_outcome(tried.outcome)
         fix = fix.with_trial(still_at_risk=len(still_failing))
         fix = fix.with_price(displaced_count=len(tried.newly_stuck_workloads))
         if still_failing or (tried.rollout and tried.outcome.stop):
@@ -200,29 +206,31 @@ class Goal(RiskOfChange):
             fix = replace(fix, trial=fix.trial.compared_with(self.run.effects))
         if tried.owner != self.owner and tried.owner in self.run.world.subjects:
             fix = replace(fix, other_workload=tried.owner)
-        # The edits of a trial with a `source_candidate` are already known to be harmless.
+        # The edits of a trial with a `source_fix` are already known to be harmless.
         unchecked_edits = () if model else edits
-        return fix.with_harm(forbidden_reason(unchecked_edits, self.pod(trial.owner), self.cluster))
+        return fix.with_harm(
+            forbidden_reason(unchecked_edits, self.pod(proposed.owner), self.cluster)
+        )
 
-    def kind_of(self, trial: ProposedEdits) -> RemedyKind:
+    def kind_of(self, proposed: ProposedEdits) -> RemedyKind:
         """Return the kind of fix that the trial would be."""
         # The kind of a cut depends on its amount, which the search may have changed since
-        # `source_candidate`.
-        if trial.source_candidate is not None and not isinstance(trial.edits[0], LowerAmount):
-            return trial.source_candidate.remedy_kind
-        return remedy_kind_in_cluster(trial.edits, self.cluster)
+        # `source_fix`.
+        if proposed.source_fix is not None and not isinstance(proposed.edits[0], LowerAmount):
+            return proposed.source_fix.remedy_kind
+        return remedy_kind_in_cluster(proposed.edits, self.cluster)
 
 
-class SimulatedTrial(Record, dict=True):
+class SimulatedEdits(Record, dict=True):
     """The simulation of the user's change with one trial's edits, in one order of events."""
 
-    goal: Goal
-    trial: ProposedEdits
+    goal: GoalSearch
+    proposed: ProposedEdits
     simulated_part: Simulated
     """The simulation that was run. It may cover only one part of a script, such as one rollout."""
     preparation: Simulated | None = None
     """The rollouts that the edits start before the change; None if they start none."""
-    same_run: SimulatedTrial | None = None
+    same_run: SimulatedEdits | None = None
     """The same simulation as seen for another workload's goal, whose `result` is then reused."""
 
     @cached_property
@@ -233,12 +241,12 @@ class SimulatedTrial(Record, dict=True):
     @property
     def owner(self) -> Owner:
         """The workload that the trial's edits change."""
-        return self.trial.owner or self.goal.owner
+        return self.proposed.owner or self.goal.owner
 
     @cached_property
     def rollout(self) -> StuckRollout | None:
         """The run of the rollout that the goal is to complete; None for any other goal."""
-        if self.goal.rollout is None or not self.trial.edits:
+        if self.goal.rollout is None or not self.proposed.edits:
             return self.goal.rollout
         rollout = rollouts_in(self.run).get(self.goal.owner)
         return StuckRollout(rollout) if rollout else None
@@ -252,7 +260,7 @@ class SimulatedTrial(Record, dict=True):
         """The assessment of the edited change, with its risks in this order of events."""
         if self.same_run is not None:
             return self.same_run.result
-        if self.goal.result is not None and not self.trial.edits:
+        if self.goal.result is not None and not self.proposed.edits:
             return self.goal.result
         return assess_one_order(self.run, self.goal.options)
 
@@ -297,15 +305,15 @@ class SimulatedTrial(Record, dict=True):
         return self.rollout.worst.world if self.rollout else self.run.world
 
     @cached_property
-    def same_cause_results(self) -> list[SimulatedTrial]:
+    def same_cause_results(self) -> list[SimulatedEdits]:
         """This simulation as seen for each goal in `same_cause_goals`, with its own edits."""
-        own_edits = self.goal.edits_of_others(self.trial)
+        own_edits = self.goal.edits_of_others(self.proposed)
         return [
-            SimulatedTrial(
+            SimulatedEdits(
                 other,
                 ProposedEdits(
-                    own_edits.get(other.owner, self.trial.edits),
-                    source_candidate=self.trial.source_candidate,
+                    own_edits.get(other.owner, self.proposed.edits),
+                    source_fix=self.proposed.source_fix,
                 ),
                 self.simulated_part,
                 self.preparation,
@@ -315,14 +323,14 @@ class SimulatedTrial(Record, dict=True):
         ]
 
     @cached_property
-    def still_failing(self) -> list[SimulatedTrial]:
+    def still_failing(self) -> list[SimulatedEdits]:
         """The items of `same_cause_results` whose workloads keep the risk."""
         return [other for other in self.same_cause_results if not other.reaches_own_goal]
 
     @property
-    def first_failing(self) -> SimulatedTrial:
+    def first_failing(self) -> SimulatedEdits:
         """This simulation as seen for the first workload that keeps the risk, or else `self`."""
-        if self.reaches_own_goal and self.still_failing and not self.trial.is_for_one_workload:
+        if self.reaches_own_goal and self.still_failing and not self.proposed.is_for_one_workload:
             return self.still_failing[0]
         return self
 
@@ -421,7 +429,9 @@ class SimulatedTrial(Record, dict=True):
     @cached_property
     def reaches_goal(self) -> bool:
         """Whether the risk is gone for all workloads that the trial is for."""
-        return self.reaches_own_goal and (self.trial.is_for_one_workload or not self.still_failing)
+        return self.reaches_own_goal and (
+            self.proposed.is_for_one_workload or not self.still_failing
+        )
 
     @cached_property
     def reaches_own_goal(self) -> bool:
@@ -482,7 +492,7 @@ class SimulatedTrial(Record, dict=True):
         None if nothing does, or if no restart was simulated.
         """
         rollout = self.rollout
-        if rollout and self.trial.edits and rollout.run.outcome is RolloutOutcome.COMPLETES:
+        if rollout and self.proposed.edits and rollout.run.outcome is RolloutOutcome.COMPLETES:
             with Allowance(SearchKind.ROLLOUT_OF_FIX):
                 # The restart changes the same simulated cluster. So the cached properties that
                 # describe its present state are computed first.
@@ -514,7 +524,7 @@ class SimulatedTrial(Record, dict=True):
     def outcome(self) -> Outcome:
         """How far the edited workload gets, as the rows of a fix and its JSON tell it."""
         before = self.goal.run.world.initial
-        edits = self.trial.edits
+        edits = self.proposed.edits
         # The pods that are not Ready now, and whose replacements are assumed to become Ready.
         failing_pods = []
         if self.rollout is not None:

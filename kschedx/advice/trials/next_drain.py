@@ -10,7 +10,7 @@ from typing import Final, cast
 
 from kschedx.advice.edits.drains import AddReplicaForDrain, OneNodeAtATime, OrderNodes
 from kschedx.advice.repetition import Occasion, Repetition
-from kschedx.advice.trials.goal import SimulatedTrial
+from kschedx.advice.trials.goal import SimulatedEdits
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.changes.scenarios.drain.maintenance import (
     Drain,
@@ -34,12 +34,12 @@ _MAX_DRAINS: Final = 3
 _OPTIONS: Final = DrainOptions(ignore_daemonsets=True, delete_emptydir_data=True, force=True)
 
 
-def repeat_drain(tried: SimulatedTrial, owners: Collection[Owner]) -> Repetition | None:
+def repeat_drain(tried: SimulatedEdits, owners: Collection[Owner]) -> Repetition | None:
     """Return whether the workloads in `owners` get through the next drain; None if it is unknown.
 
     `tried` is the simulation of the first drain with the fix.
     """
-    edits = tried.trial.edits
+    edits = tried.proposed.edits
     first_drain = tried.drain
     changes_node_order = any(isinstance(edit, OneNodeAtATime | OrderNodes) for edit in edits)
     if first_drain is None or changes_node_order or not owners:

@@ -19,9 +19,9 @@ from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.edits.rollback import UndoRollout
 from kschedx.advice.edits.workloads import NEXT_ROLLOUT_NOTE, ScaleDown
 from kschedx.advice.fix import Fix
+from kschedx.advice.problem import is_in_rollout
 from kschedx.advice.repetition import Repetition
 from kschedx.advice.trials.amounts import find_lasting_cut, minimize_amounts
-from kschedx.advice.trials.facts import is_in_rollout
 from kschedx.advice.trials.request_limits import MAX_WORK_OF_TRIAL, highest_request_rows
 from kschedx.base.caching import cached_for_last
 from kschedx.base.record import replace

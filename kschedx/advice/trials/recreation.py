@@ -10,14 +10,14 @@ from kschedx.advice.edits.claims import CorrectSelector, ProvideClaim, RecreateC
 from kschedx.advice.edits.edit import Edits, PodEdit, apply_all, apply_to_workload
 from kschedx.advice.fix import Fix
 from kschedx.advice.kubectl.admission import is_claim_refused, pod_refusal
-from kschedx.advice.trials.facts import ProblemFacts
+from kschedx.advice.problem import Problem
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.cluster.ownership import job_of_pod
 from kschedx.model.cluster.views import ClusterView
 
 
-def recreates_refused_object(candidate: Fix, problem: ProblemFacts) -> bool:
+def recreates_refused_object(candidate: Fix, problem: Problem) -> bool:
     """Return whether the API server would refuse a pod or a claim that the fix recreates."""
     pod = problem.pod
     cluster = problem.cluster

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Sequence
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import MoveOutcome, RejectedFix
-from kschedx.advice.trials.facts import ProblemFacts
+from kschedx.advice.problem import Problem
 from kschedx.advice.trials.fix_rule import FixRule
 from kschedx.base.record import replace
 
@@ -18,9 +18,9 @@ from kschedx.base.record import replace
 class Review:
     """The rules for one problem's fixes, and the record of the search for them."""
 
-    def __init__(self, rules: Sequence[FixRule] = (), problem: ProblemFacts | None = None) -> None:
+    def __init__(self, rules: Sequence[FixRule] = (), problem: Problem | None = None) -> None:
         self.rules = rules
-        self.problem = problem or ProblemFacts()
+        self.problem = problem or Problem()
         self.rejected: dict[tuple[str, ...], RejectedFix] = {}
         """The first candidate that was rejected, by (name of the rule, *codes of its edits)."""
         self._last_rejected: Edits | None = None

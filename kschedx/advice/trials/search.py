@@ -46,7 +46,7 @@ class ProposedEdits(Record):
     """Whether a complete fix is known, so that a partial one is useless. `search` sets it."""
     is_exact: bool = False
     """Whether the amounts are as small as they should be, so that the search leaves them."""
-    source_candidate: Fix | None = None
+    source_fix: Fix | None = None
     """The candidate that these edits come from, if a remedy has already found them harmless."""
 
     # The rest matters only if the edits are tested with the user's change.
@@ -66,14 +66,14 @@ T = TypeVar("T", bound=ProposedEdits)
 class Solver(Generic[T]):
     """The base class of the solvers, such as that for a Pending pod. It serves one search."""
 
-    def trials(self) -> Iterable[T]:
+    def proposals(self) -> Iterable[T]:
         """Yield the sets of edits to try, in order.
 
         The search evaluates each set completely before it asks for the next one.
         """
         raise NotImplementedError
 
-    def replay(self, trial: T) -> Fix | T | None:
+    def replay(self, proposed: T) -> Fix | T | None:
         """Test the trial's edits, and return a fix if they work.
 
         Otherwise, return an extended trial to test next, or None to give up. If the fix must not be
@@ -121,23 +121,23 @@ def search(
     card_fixes: list[Fix] = []
     # The block ends early, with the fixes so far, if it uses up its allowance of work.
     with Allowance(SearchKind.FIXES) as allowance:
-        for trial in solver.trials():
-            proposed = Fix(trial.edits, stated_kind=solver.kind_of(trial.edits))
+        for proposed in solver.proposals():
+            untested = Fix(proposed.edits, stated_kind=solver.kind_of(proposed.edits))
             has_complete_fix = limits.is_solved or any(fix.solves_problem for fix in card_fixes)
             # A search that extends an earlier one is meant to find more, so it saves no work.
             is_solved = has_complete_fix and not known
             with_details = limits.with_details or not is_solved
-            if not review.is_worth_simulating(proposed, fixes, with_details=with_details):
+            if not review.is_worth_simulating(untested, fixes, with_details=with_details):
                 continue
 
             # The result is either a fix, or the rule by which the trial loses.
             result: Fix | FixRule = NO_PLACE
-            if not limits.only_shown or would_be_shown(proposed.remedy_kind, card_fixes):
+            if not limits.only_shown or would_be_shown(untested.remedy_kind, card_fixes):
                 result = _replayed(
-                    solver, replace(trial, is_alternative=is_solved), limits, fixes, review
+                    solver, replace(proposed, is_alternative=is_solved), limits, fixes, review
                 )
             if isinstance(result, FixRule):
-                review.reject(proposed, result)
+                review.reject(untested, result)
             else:
                 kept = harmful_fixes if result.harm else fixes
                 if _is_redundant(result, kept, limits):
@@ -158,17 +158,17 @@ def search(
 
 
 def _replayed(
-    solver: Solver[T], trial: T, limits: SearchLimits, fixes: Sequence[Fix], review: Review
+    solver: Solver[T], proposed: T, limits: SearchLimits, fixes: Sequence[Fix], review: Review
 ) -> Fix | FixRule:
     """Test a trial and its extensions. Return the fix that works, or the rule by which it loses."""
-    while not _is_pointless(trial.edits, fixes, limits):
+    while not _is_pointless(proposed.edits, fixes, limits):
         stop_if_out_of_work()
         charge_work(Units.FIX_TRIED)
-        result = solver.replay(trial)
+        result = solver.replay(proposed)
         review.replays += 1
         if result is None or isinstance(result, Fix):
             return result or DOES_NOT_HELP
-        trial = replace(result, depth=trial.depth + 1, is_alternative=trial.is_alternative)
+        proposed = replace(result, depth=proposed.depth + 1, is_alternative=proposed.is_alternative)
     return NO_BETTER
 
 

@@ -10,7 +10,7 @@ from benchmarks.clusters.objects import write_list
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.edits.resources import LowerRequest
-from kschedx.advice.problems.pod_incident import PodIncident
+from kschedx.advice.searches.pod_remedies import PodRemedySearch
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.base.overlay import MAX_SIZE_TO_COPY
 from kschedx.model.api.quantity import CPU, scheduler_amount
@@ -50,7 +50,7 @@ def lines_for_fixes(path, monkeypatch):
         return record(incident.outcomes, fix, incident.pod)
 
     with monkeypatch.context() as patch:
-        patch.setattr(PodIncident, "tested", record_of_remedy)
+        patch.setattr(PodRemedySearch, "tested", record_of_remedy)
         patch.setattr(OutcomeSimulator, "tested", record)
         for options in ([], ["--no-autoscaler", "--all-fixes"]):
             ask("why", "deploy/prod/payments", "-f", str(path), "--complete", *options)

@@ -1,9 +1,9 @@
 """Proposes the fixes with which Cluster Autoscaler or Karpenter adds a node for a Pending pod.
 
 A fix raises the limit of a node pool, widens the pool's requirements, or lets the pod tolerate the
-pool's taints. The `Incident` is the workload in trouble, with the fixes that other remedies have
-found so far. `evidence.scale_up` is what the autoscaler would do, according to a replay or to its
-own events.
+pool's taints. The `RemedySearch` is the workload in trouble, with the fixes that other remedies
+have found so far. `evidence.scale_up` is what the autoscaler would do, according to a replay or to
+its own events.
 
 An incident `is_foreseen` if it has not happened yet, and `is_tested_with_change` if edits are
 tested by simulating the user's whole change with them.
@@ -25,7 +25,7 @@ from kschedx.advice.remedies.autoscaler.pools import (
 from kschedx.advice.remedies.diagnosis_steps.proposals import proposals_for
 from kschedx.advice.remedies.new_nodes.manual import higher_maximum_step, node_group_steps
 from kschedx.advice.remedies.remedy import Remedy
-from kschedx.advice.trials.incident import Incident, Proposal
+from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.base.record import replace
 from kschedx.diagnosis.explain.autoscaling.refusal import is_at_maximum_size
 from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
@@ -36,21 +36,23 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.replay.autoscalers.scale_up import Obstacle
 
 
-def _propose(incident: Incident) -> Iterator[Proposal]:
-    investigation = incident.investigation
+def _propose(search: RemedySearch) -> Iterator[Proposal]:
+    investigation = search.investigation
     if investigation is None:
         return
     evidence = investigation.evidence
-    for fix in _pool_changes(incident, evidence):
-        tested = incident.tested(replace(fix, repairs_cause=True))
-        yield _with_room_to_roll(tested, incident)
-    yield from _toleration_for_pool(incident, evidence)
+    for fix in _pool_changes(search, evidence):
+        tested = search.tested(replace(fix, repairs_cause=True))
+        yield _with_room_to_roll(tested, search)
+    yield from _toleration_for_pool(search, evidence)
     steps = node_group_steps(evidence, proposals_for(investigation).proposer)
     yield from map(Fix.of_manual_step, steps)
-    yield from _raise_reported_maximum(incident, investigation)
+    yield from _raise_reported_maximum(search, investigation)
 
 
-def _raise_reported_maximum(incident: Incident, investigation: Investigation) -> Iterator[Proposal]:
+def _raise_reported_maximum(
+    search: RemedySearch, investigation: Investigation
+) -> Iterator[Proposal]:
     """Yield a manual step that raises a pool's maximum, if only an event reports that maximum.
 
     The step needs an earlier fix which shows that more nodes like the existing ones are enough.
@@ -63,7 +65,7 @@ def _raise_reported_maximum(incident: Incident, investigation: Investigation) ->
         return  # that diagnosis proposes the step itself
     if not investigation.diagnosis.autoscaler_clause(evidence):
         return  # the answer does not mention the autoscaler
-    for fix in incident.fixes:
+    for fix in search.fixes:
         edit = fix.edits[0]
         is_enough = fix.solves_problem and len(fix.edits) == 1
         # Without differences, the new nodes are plain copies of an existing one.
@@ -72,44 +74,44 @@ def _raise_reported_maximum(incident: Incident, investigation: Investigation) ->
             return
 
 
-def _pool_changes(incident: Incident, evidence: Evidence) -> Iterator[Fix]:
+def _pool_changes(search: RemedySearch, evidence: Evidence) -> Iterator[Fix]:
     """Yield the changes of pools, before their outcome for the workload is simulated."""
-    if incident.is_tested_with_change:
+    if search.is_tested_with_change:
         return  # `new_nodes` sizes the pools for all pods that the change goes on to create
-    if not incident.is_foreseen:
+    if not search.is_foreseen:
         for fixes_of_pool in pool_fixes(evidence).values():
             yield from fixes_of_pool.items
-    elif incident.outcomes and (autoscaling := incident.outcomes.control_plane.autoscaling):
-        cluster = incident.cluster_with_all_pods
+    elif search.outcomes and (autoscaling := search.outcomes.control_plane.autoscaling):
+        cluster = search.cluster_with_all_pods
         yield from karpenter_pool_fixes(evidence.pod, cluster, autoscaling.model_for(cluster)).items
 
 
-def _with_room_to_roll(fix: Fix, incident: Incident) -> Fix:
+def _with_room_to_roll(fix: Fix, search: RemedySearch) -> Fix:
     """Raise a pool's limit for one more pod, if the next rollout would otherwise get stuck."""
     larger_edits = tuple(edit.for_more_pods(1) for edit in fix.edits)
     # `next_rollout` is what stops the next rollout, and is None if nothing does.
     if not (fix.outcome and fix.outcome.next_rollout) or larger_edits == fix.edits:
         return fix
-    larger_fix = incident.tested(replace(fix, edits=larger_edits).with_steps(()))
+    larger_fix = search.tested(replace(fix, edits=larger_edits).with_steps(()))
     is_better = (
         larger_fix.solves_problem and larger_fix.outcome and not larger_fix.outcome.next_rollout
     )
     return larger_fix.with_rows(NEXT_ROLLOUT_NOTE) if is_better else fix
 
 
-def _toleration_for_pool(incident: Incident, evidence: Evidence) -> Iterator[Proposal]:
+def _toleration_for_pool(search: RemedySearch, evidence: Evidence) -> Iterator[Proposal]:
     """Yield a toleration with which no present node fits the pod, but the autoscaler adds one."""
-    if evidence.scale_up is None or not (evidence.autoscaler or incident.is_foreseen):
+    if evidence.scale_up is None or not (evidence.autoscaler or search.is_foreseen):
         return
-    for fix in incident.fixes:
+    for fix in search.fixes:
         is_correction = fix.solves_problem and fix.edits[0].corrects_misspelling
         if not fix.harm and (is_correction or fix.codes == (AddToleration.code,)):
             return  # an earlier fix already corrects a typo, or adds a toleration
 
     tolerations = pool_tolerations(evidence.scale_up.forecast, evidence.cluster)
-    edits = next(filter(incident.review.allows, tolerations), None)
+    edits = next(filter(search.review.allows, tolerations), None)
     if edits and not forbidden_reason(edits, evidence.pod, evidence.cluster):
-        fix = incident.tested(Fix(edits, repairs_cause=True))
+        fix = search.tested(Fix(edits, repairs_cause=True))
         if fix.solves_problem:
             yield fix
 

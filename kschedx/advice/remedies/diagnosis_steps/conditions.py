@@ -15,11 +15,11 @@ from kschedx.advice.edits.edit import Edits, PodEdit
 from kschedx.advice.edits.nodes import RemoveTaint
 from kschedx.advice.edits.placement import AddNodeSelector, AddToleration, DropNodeSelector
 from kschedx.advice.fix import Fix
+from kschedx.advice.problem import Problem
 from kschedx.advice.remedies.autoscaler.pools import adds_autoscaled_node, has_pool_fix
 from kschedx.advice.remedies.diagnosis_steps.table import proposer_for
 from kschedx.advice.remedies.diagnosis_steps.unknown_fields import is_provable_edit
 from kschedx.advice.remedies.new_nodes.models import is_in_dead_zone
-from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.diagnosis.explain.leads.actors import TEMPORARY_TAINT_WORDS
 from kschedx.diagnosis.explain.rejections.funnel import FunnelStage
 from kschedx.model.api.optional import KUEUE_WORKLOAD
@@ -33,14 +33,14 @@ if TYPE_CHECKING:  # a simulation that needs no diagnosis starts faster without 
 
 def _for_waiting_pod(
     test: Callable[[Edits, Investigation], bool],
-) -> Callable[[Fix, ProblemFacts], bool]:
+) -> Callable[[Fix, Problem], bool]:
     """Turn a test of edits into the condition of a rule, for a pod that is Pending now.
 
     The condition is False for other problems, for the diagnosis's own steps, and for a fix that
     repairs the diagnosed cause.
     """
 
-    def condition(candidate: Fix, problem: ProblemFacts) -> bool:
+    def condition(candidate: Fix, problem: Problem) -> bool:
         if problem.investigation is None or candidate.repairs_cause or not candidate.is_simulated:
             return False
         if candidate.source_step and candidate.source_step.edits == candidate.edits:
@@ -97,7 +97,7 @@ def bypasses_fault(edits: Edits, investigation: Investigation) -> bool:
     return any(is_in_dead_zone(edit, evidence.cluster) for edit in edits)
 
 
-def does_not_reach_pod(candidate: Fix, problem: ProblemFacts) -> bool:
+def does_not_reach_pod(candidate: Fix, problem: Problem) -> bool:
     """Return whether a fix changes the pod's template, but the pod would not get that change."""
     if problem.investigation is None or candidate.repairs_cause:
         return False
@@ -113,7 +113,7 @@ def does_not_reach_pod(candidate: Fix, problem: ProblemFacts) -> bool:
     )
 
 
-def changes_kueue_selector(candidate: Fix, problem: ProblemFacts) -> bool:
+def changes_kueue_selector(candidate: Fix, problem: Problem) -> bool:
     """Return whether a fix changes a nodeSelector key that Kueue sets from a ResourceFlavor."""
     keys = {
         edit.key

@@ -12,20 +12,20 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.diagnosis_steps.proposals import proposals_for
 from kschedx.advice.remedies.diagnosis_steps.remedy import can_reach_cause
 from kschedx.advice.remedies.remedy import Remedy
-from kschedx.advice.trials.incident import Incident, Proposal
+from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 
 
-def _propose_last_steps(incident: Incident) -> Iterator[Proposal]:
+def _propose_last_steps(search: RemedySearch) -> Iterator[Proposal]:
     """Yield the steps that the diagnosis adds, in view of the usable fixes found so far."""
-    investigation = incident.investigation
+    investigation = search.investigation
     if investigation is None:
         return
-    harmless_fixes = [fix for fix in incident.fixes if not fix.harm]
-    usable_fixes = filter(incident.review.is_worth_simulating, harmless_fixes)
+    harmless_fixes = [fix for fix in search.fixes if not fix.harm]
+    usable_fixes = filter(search.review.is_worth_simulating, harmless_fixes)
     offered_edits = tuple(edit for fix in usable_fixes for edit in fix.edits)
     proposer = proposals_for(investigation).proposer
     for step in proposer.last_steps(investigation.evidence, offered_edits):
-        if can_reach_cause(step, incident):
+        if can_reach_cause(step, search):
             yield Fix.of_manual_step(step)
 
 

@@ -1,7 +1,7 @@
 """The remedy that offers the manual steps for a waiting pod's diagnosis.
 
-A remedy is one source of fixes for an `Incident`, which is a workload whose pods do not run. Most
-remedies propose edits that a simulation then tests. This one offers the advice that cannot be
+A remedy is one source of fixes for an `RemedySearch`, which is a workload whose pods do not run.
+Most remedies propose edits that a simulation then tests. This one offers the advice that cannot be
 simulated, such as "Install the driver" if the pod's DeviceClass does not exist.
 """
 
@@ -16,18 +16,18 @@ from kschedx.advice.remedies.diagnosis_steps.proposals import proposals_for
 from kschedx.advice.remedies.recreate_job import propose_recreating_job
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.trials.incident import Incident, Proposal
+from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.base.record import replace
 
 
-def _propose(incident: Incident) -> Iterator[Proposal]:
+def _propose(search: RemedySearch) -> Iterator[Proposal]:
     """Yield a candidate fix for each manual step that the pod's diagnosis calls for."""
-    investigation = incident.investigation
+    investigation = search.investigation
     if investigation is None:
         return
     evidence = investigation.evidence
     all_steps = proposals_for(investigation).manual_steps
-    steps = [step for step in all_steps if can_reach_cause(step, incident)]
+    steps = [step for step in all_steps if can_reach_cause(step, search)]
 
     # A foreign rule is a difference between the pod and its template, as a webhook may cause.
     foreign = investigation.diagnosis.foreign_rule(evidence)
@@ -44,19 +44,17 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
         yield candidate
 
 
-def can_reach_cause(step: ManualStep, incident: Incident) -> bool:
+def can_reach_cause(step: ManualStep, search: RemedySearch) -> bool:
     """Return whether a step can help, which it cannot if it edits a template that is not at fault.
 
     The template is not at fault if the pod would fit once its outdated Job is recreated, or if the
     rule that blocks the pod does not come from the template.
     """
-    investigation = incident.investigation
+    investigation = search.investigation
     if investigation is None or not step.in_template:
         return True
     evidence = investigation.evidence
-    if incident.facts.has_outdated_template and propose_recreating_job(
-        evidence, incident.scheduler
-    ):
+    if search.problem.has_outdated_template and propose_recreating_job(evidence, search.scheduler):
         return False
     foreign = investigation.diagnosis.foreign_rule(evidence)
     return foreign is None or not foreign.makes_template_advice_useless

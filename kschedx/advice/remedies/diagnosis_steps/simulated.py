@@ -15,8 +15,8 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.diagnosis_steps.proposals import proposals_for
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trial import Trial
-from kschedx.advice.trials.incident import Incident, Proposal
 from kschedx.advice.trials.outcomes import OutcomeSimulator
+from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
 from kschedx.diagnosis.explain.leads.actors import Actor
@@ -79,17 +79,17 @@ def _simulated_for_actor(fix: Fix, actor: Actor, outcomes: OutcomeSimulator) -> 
     )
 
 
-def _simulate_remaining_steps(incident: Incident) -> Iterator[Proposal]:
+def _simulate_remaining_steps(search: RemedySearch) -> Iterator[Proposal]:
     """Yield the simulated form of each step with edits that no remedy has replaced."""
-    investigation = incident.investigation
-    outcomes = incident.outcomes
-    if investigation is None or outcomes is None or incident.is_tested_with_change:
+    investigation = search.investigation
+    outcomes = search.outcomes
+    if investigation is None or outcomes is None or search.is_tested_with_change:
         return
     # For a pod that has a node, `node_search` has tested all that a simulation can show.
     if investigation.evidence.placement is not None:
         return
     actor_by_edits = proposals_for(investigation).actor_by_edits
-    for fix in list(incident.fixes):
+    for fix in list(search.fixes):
         step = fix.manual_step
         # A rollback has a remedy of its own.
         if not (step and step.edits) or isinstance(step.edits[0], UndoRollout):
@@ -97,7 +97,7 @@ def _simulate_remaining_steps(incident: Incident) -> Iterator[Proposal]:
         if actor := actor_by_edits.get(step.edits):
             simulated = _simulated_for_actor(fix, actor, outcomes)
         else:
-            simulated = simulated_step(fix, incident.pod, outcomes)
+            simulated = simulated_step(fix, search.pod, outcomes)
         if simulated is not fix:
             yield simulated
 

@@ -3,9 +3,9 @@
 One edit is often not enough: with --ignore-daemonsets, say, the drain only gets as far as a
 PodDisruptionBudget. So the search adds an edit for the pod that blocks the drain, simulates the
 drain again, and repeats that until no pod blocks it. The single remedies are in `ways.py`. A
-`ProposedEdits` is a set of edits to simulate, and the `Goal` holds the stuck drain and the fixes so
-far. A `plan` describes the drain. If `plan.replacement` is set, the drain is part of a node
-upgrade.
+`ProposedEdits` is a set of edits to simulate, and the `GoalSearch` holds the stuck drain and the
+fixes so far. A `plan` describes the drain. If `plan.replacement` is set, the drain is part of a
+node upgrade.
 """
 
 from collections.abc import Iterator, Sequence
@@ -18,14 +18,14 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.drains.manual import last_resort_fixes, with_advice_on_budget
 from kschedx.advice.remedies.drains.room import with_node_edits
 from kschedx.advice.remedies.drains.ways import (
+    DrainEdits,
     DrainRemedy,
-    DrainTrial,
     PodRemedies,
     edit_identity,
 )
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.trials.goal import Goal
+from kschedx.advice.trials.goal import GoalSearch
 from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import Record, field, replace
 from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION, UnevictedPod
@@ -68,7 +68,7 @@ PREFERRED_REMEDIES: Final[tuple[DrainRemedy, ...]] = (
 """The remedies whose fixes can rank highest, with a kind before `RemedyKind.STEP_ASIDE`."""
 
 
-def propose_for_stuck_drain(goal: Goal) -> Iterator[ProposedEdits]:
+def propose_for_stuck_drain(goal: GoalSearch) -> Iterator[ProposedEdits]:
     """Yield a fix for each remedy that works, and --disable-eviction as the last resort."""
     blockers = goal.blockers
     if blockers is None or not _is_stuck(blockers.stuck):
@@ -95,7 +95,7 @@ def propose_for_stuck_drain(goal: Goal) -> Iterator[ProposedEdits]:
         yield from islice(bypass.candidates(), 1)
 
 
-def advice_for_drain(goal: Goal, fixes: Sequence[Fix]) -> Sequence[Fix]:
+def advice_for_drain(goal: GoalSearch, fixes: Sequence[Fix]) -> Sequence[Fix]:
     """Return the tested `fixes`, together with the advice that cannot be simulated."""
     if goal.drain is None or (blockers := goal.drain.blockers) is None:
         return fixes
@@ -122,7 +122,7 @@ class _FixBuilder(Record):
     not apply, it uses the first other remedy that does.
     """
 
-    goal: Goal
+    goal: GoalSearch
     stuck: SimulatedMaintenance
     """The simulated drain without any edit."""
     blocking: Sequence[UnevictedPod]
@@ -133,7 +133,7 @@ class _FixBuilder(Record):
 
     def candidates(self) -> Iterator[ProposedEdits]:
         """Yield the trials with which the drain finishes, then shorter versions of the fixes."""
-        empty = DrainTrial((), plan=self.stuck.maintenance, preferred=self.remedies[0])
+        empty = DrainEdits((), plan=self.stuck.maintenance, preferred=self.remedies[0])
         for remedy in self.remedies:
             yield from self._complete(replace(empty, preferred=remedy))
         # Try each fix without one of its edits. If that works, the caller drops the longer fix.
@@ -156,7 +156,7 @@ class _FixBuilder(Record):
                 flawless.append(candidate)
         return flawless
 
-    def _complete(self, trial: DrainTrial) -> Iterator[ProposedEdits]:
+    def _complete(self, proposed: DrainEdits) -> Iterator[ProposedEdits]:
         """Add edits until no pod blocks the drain, and yield the result; nothing if that fails."""
         simulated = self.stuck
         # What the budgets need only shows once kubectl has its flags, which takes one round.
@@ -166,63 +166,63 @@ class _FixBuilder(Record):
             other_pods = list(simulated.blocked) if depth > 0 else []
             if depth == depth_of_budgets:
                 other_pods += self.blocking
-            extended = self._extend_for_all(trial, simulated, other_pods)
+            extended = self._extend_for_all(proposed, simulated, other_pods)
             if extended is None:
                 return
-            trial = extended
-            candidate, simulated = self._simulate(trial)
+            proposed = extended
+            candidate, simulated = self._simulate(proposed)
             if not _is_stuck(simulated):
                 # Without its preferred remedy, a trial only repeats what the first one has tried.
-                if trial.used_preferred or trial.preferred == self.remedies[0]:
-                    yield self._with_another_node(trial, simulated) or candidate
+                if proposed.used_preferred or proposed.preferred == self.remedies[0]:
+                    yield self._with_another_node(proposed, simulated) or candidate
                 return
 
     def _with_another_node(
-        self, trial: DrainTrial, simulated: SimulatedMaintenance
+        self, proposed: DrainEdits, simulated: SimulatedMaintenance
     ) -> ProposedEdits | None:
         """Return the trial with one more new node, if it leaves pods Pending and that cures it.
 
         The pods of a later edit, such as an extra replica, can take the room that the trial's first
         edit has added for the evicted pods. Return None if that is not the case.
         """
-        first_edit = trial.edits[0]
+        first_edit = proposed.edits[0]
         if not (
-            isinstance(first_edit, AddNode) and len(trial.edits) > 1 and simulated.left_pending
+            isinstance(first_edit, AddNode) and len(proposed.edits) > 1 and simulated.left_pending
         ):
             return None
         add_more = first_edit.for_more_pods(1)
         step = add_more.linked_step(self.stuck.blocked[0].pod.pod, self.stuck.maintenance.cluster)
-        edits = (add_more, *trial.edits[1:])
-        steps = (step, *trial.steps[1:])
-        plan = with_node_edits(trial.plan, (add_more,))
-        candidate, after = self._simulate(replace(trial, edits=edits, steps=steps, plan=plan))
+        edits = (add_more, *proposed.edits[1:])
+        steps = (step, *proposed.steps[1:])
+        plan = with_node_edits(proposed.plan, (add_more,))
+        candidate, after = self._simulate(replace(proposed, edits=edits, steps=steps, plan=plan))
         return None if _is_stuck(after) or after.left_pending else candidate
 
-    def _simulate(self, trial: DrainTrial) -> tuple[ProposedEdits, SimulatedMaintenance]:
+    def _simulate(self, proposed: DrainEdits) -> tuple[ProposedEdits, SimulatedMaintenance]:
         """Return the trial in the form that the search takes, and its simulated drain."""
-        candidate = ProposedEdits(trial.edits, scenario=trial.plan, steps=trial.steps)
+        candidate = ProposedEdits(proposed.edits, scenario=proposed.plan, steps=proposed.steps)
         simulated = cast("SimulatedMaintenance", self.goal.simulate(candidate).simulated_part)
         # With the edits, an upgrade may get further, and then exceed the service's time limit
         # because of long grace periods. That is no fault of the edits, so let pods stop at once.
         # `with_quick_stops` returns such a plan only for a run in which a node has timed out.
-        is_upgrade_within_time = trial.plan.replacement and not with_quick_stops(self.stuck)
+        is_upgrade_within_time = proposed.plan.replacement and not with_quick_stops(self.stuck)
         if is_upgrade_within_time and (quick_plan := with_quick_stops(simulated)):
             # The goal caches its simulations by their edits, which stay the same.
             is_for_one_workload = False
-            del self.goal.simulated_trials[trial.edits, self.goal.owner, is_for_one_workload]
-            return self._simulate(replace(trial, plan=quick_plan))
+            del self.goal.simulations[proposed.edits, self.goal.owner, is_for_one_workload]
+            return self._simulate(replace(proposed, plan=quick_plan))
         return candidate, simulated
 
     def _extend_for_all(
-        self, trial: DrainTrial, simulated: SimulatedMaintenance, others: Sequence[UnevictedPod]
-    ) -> DrainTrial | None:
+        self, proposed: DrainEdits, simulated: SimulatedMaintenance, others: Sequence[UnevictedPod]
+    ) -> DrainEdits | None:
         """Add an edit for the first blocked pod, and for each of the `others` that never leaves.
 
         Pods whose budgets only wait for room may profit from the same edit, so they get none yet.
         Return None if no remedy applies to the first pod.
         """
         first = simulated.blocked[0]
-        extended = self._extend(trial, simulated, first)
+        extended = self._extend(proposed, simulated, first)
         if extended is None:
             return None
         handled_budgets = {first.budgets}
@@ -233,19 +233,21 @@ class _FixBuilder(Record):
         return extended
 
     def _extend(
-        self, trial: DrainTrial, simulated: SimulatedMaintenance, blocked: UnevictedPod
-    ) -> DrainTrial | None:
+        self, proposed: DrainEdits, simulated: SimulatedMaintenance, blocked: UnevictedPod
+    ) -> DrainEdits | None:
         """Return the trial with an edit that should let the pod `blocked` leave its node.
 
         Return None if no remedy applies to that pod.
         """
-        for_pod = PodRemedies(self.stuck, trial, simulated, blocked, self.room_cache)
+        for_pod = PodRemedies(self.stuck, proposed, simulated, blocked, self.room_cache)
         # The nodes are reordered only in the fix that prefers this remedy.
         fallbacks = (remedy for remedy in self.remedies if remedy != PodRemedies.reorder_nodes)
-        for remedy in dict.fromkeys((PodRemedies.add_needed_options, trial.preferred, *fallbacks)):
+        for remedy in dict.fromkeys(
+            (PodRemedies.add_needed_options, proposed.preferred, *fallbacks)
+        ):
             allowed = (candidate for candidate in remedy(for_pod) if candidate.is_allowed)
             if extended := next(allowed, None):
-                used_preferred = trial.used_preferred or remedy == trial.preferred
+                used_preferred = proposed.used_preferred or remedy == proposed.preferred
                 return replace(extended, used_preferred=used_preferred)
         return None
 

@@ -1,7 +1,7 @@
 """The single remedies for a pod that blocks a drain, such as adding a node or loosening a budget.
 
 `remedy.py` builds a fix by applying these remedies one after another, until the simulated drain
-finishes. A `DrainTrial` is such a fix in the making. It has the edits so far, their instructions
+finishes. A `DrainEdits` is such a fix in the making. It has the edits so far, their instructions
 for the user, and the `plan` that simulates the drain with them. If `plan.replacement` is set, the
 drain is part of a node upgrade. Budgets are given as "namespace/name".
 
@@ -78,7 +78,7 @@ from kschedx.replay.simulate.world import World
 _SKIP_WAIT_SECONDS: Final = 60
 
 
-class DrainTrial(ProposedEdits, kw_only=True):
+class DrainEdits(ProposedEdits, kw_only=True):
     """A candidate fix for a blocked drain."""
 
     plan: Maintenance
@@ -97,7 +97,7 @@ class DrainTrial(ProposedEdits, kw_only=True):
             map(edit_identity, self.edits)
         )
 
-    def with_edit(self, edit: Edit, plan: Maintenance, step: Step) -> DrainTrial:
+    def with_edit(self, edit: Edit, plan: Maintenance, step: Step) -> DrainEdits:
         """Return a copy of this candidate fix with one more edit and its instruction, `step`.
 
         If the last instruction is a kubectl drain command, it stays last.
@@ -112,7 +112,7 @@ class DrainTrial(ProposedEdits, kw_only=True):
             steps=(*self.steps[:position], step, *self.steps[position:]),
         )
 
-    def without_edits(self, kind: type[Edit]) -> DrainTrial:
+    def without_edits(self, kind: type[Edit]) -> DrainEdits:
         """Return a copy of this candidate fix without the edits of type `kind`.
 
         Their instructions for the user are dropped too. Their effect on the simulated drain
@@ -151,13 +151,13 @@ def is_only_copy(simulated: SimulatedMaintenance, blocked: UnevictedPod) -> bool
 class PodRemedies(Record):
     """The ways to let one blocked pod leave its node.
 
-    Each public method is a remedy. It yields `trial` with more edits, or nothing if it does not
+    Each public method is a remedy. It yields `proposed` with more edits, or nothing if it does not
     apply.
     """
 
     stuck: SimulatedMaintenance
     """The drain without any edit."""
-    trial: DrainTrial
+    proposed: DrainEdits
     simulated: SimulatedMaintenance
     """The drain with the edits so far. The pod `blocked` stops it."""
     blocked: UnevictedPod
@@ -166,7 +166,7 @@ class PodRemedies(Record):
 
     @property
     def plan(self) -> Maintenance:
-        return self.trial.plan
+        return self.proposed.plan
 
     @property
     def world(self) -> World:
@@ -176,7 +176,7 @@ class PodRemedies(Record):
     def node(self) -> str:
         return self.blocked.pod.node
 
-    def add_needed_options(self) -> Iterator[DrainTrial]:
+    def add_needed_options(self) -> Iterator[DrainEdits]:
         """Add the kubectl drain options, such as --force, that the blocked pods require."""
         all_blocked = self.simulated.all_blocked
         needed = {b.why: NEEDED_OPTION[b.why] for b in all_blocked if b.why in NEEDED_OPTION}
@@ -190,7 +190,7 @@ class PodRemedies(Record):
 
     def _with_options(
         self, options: DrainOptions, added: tuple[str, ...], losing_data: tuple[str, ...] = ()
-    ) -> DrainTrial:
+    ) -> DrainEdits:
         """Return the trial with these drain options, merged with those that it has added before.
 
         `added` has the new flags, and `losing_data` the pods whose emptyDir data they delete.
@@ -198,15 +198,15 @@ class PodRemedies(Record):
         plan = replace(self.plan, options=options)
         # In an upgrade, the next node is drained only once this one is back.
         drained = plan.nodes if plan.replacement is None else (self.node,)
-        earlier = next((e for e in self.trial.edits if isinstance(e, AddDrainOptions)), None)
+        earlier = next((e for e in self.proposed.edits if isinstance(e, AddDrainOptions)), None)
         if earlier is not None:
             added = tuple(dict.fromkeys((*earlier.added, *added)))
             losing_data = (*earlier.pods_losing_data, *losing_data)
         edit = AddDrainOptions(drained, added, options.flags, losing_data)
-        trial = self.trial.without_edits(AddDrainOptions)
-        return trial.with_edit(edit, plan, self._step_for(edit, plan))
+        proposed = self.proposed.without_edits(AddDrainOptions)
+        return proposed.with_edit(edit, plan, self._step_for(edit, plan))
 
-    def wait_differently(self) -> Iterator[DrainTrial]:
+    def wait_differently(self) -> Iterator[DrainEdits]:
         """Let kubectl drain wait without a timeout, or not wait for a pod that never stops."""
         options = self.plan.options
         blocked = self.blocked
@@ -221,7 +221,7 @@ class PodRemedies(Record):
             without_timeout = replace(options, timeout_seconds=0)
             yield self._with_options(without_timeout, ("--timeout=0s",))
 
-    def respect_cordon(self) -> Iterator[DrainTrial]:
+    def respect_cordon(self) -> Iterator[DrainEdits]:
         """Narrow the tolerations of a pod whose replacement comes back to the cordoned node."""
         if self.blocked.why is BlockReason.COMES_BACK and (workload := self._blocked_workload()):
             taint_keys = {NOT_READY}  # a network plugin's pods must start before any node is Ready
@@ -231,7 +231,7 @@ class PodRemedies(Record):
             if (changed := edit.apply_to_workload(workload)) != workload:
                 yield self._with_workload_edit(edit, changed)
 
-    def narrow_budget(self) -> Iterator[DrainTrial]:
+    def narrow_budget(self) -> Iterator[DrainEdits]:
         """Exclude from the budget, by a label, the pods whose owners have no replica count.
 
         Such pods, as those of a Job, can make a budget fail, so that it allows no eviction at all.
@@ -248,14 +248,14 @@ class PodRemedies(Record):
             for label in sorted(labels, key=lambda label: (len(label), label)):
                 yield from self._with_budget_edit(NarrowBudget(key, label))
 
-    def count_in_pods(self) -> Iterator[DrainTrial]:
+    def count_in_pods(self) -> Iterator[DrainEdits]:
         """Give a budget that cannot count its pods a plain minAvailable that lets one pod go."""
         budgets = self.blocked.budgets
         if budgets and uncountable_pods(self.world, budgets[0]):
             ready = sum(live.ready for live in self.world.initial.covered_pods(budgets[0]))
             yield from self._with_budget_edit(CountBudgetInPods(budgets[0], max(ready - 1, 0)))
 
-    def restart(self) -> Iterator[DrainTrial]:
+    def restart(self) -> Iterator[DrainEdits]:
         """Restart the blocked pod's Deployment, so that its pods move without eviction."""
         workload = self._blocked_workload()
         if workload is None or Owner.of(workload) in self.simulated.broken_workloads:
@@ -269,18 +269,18 @@ class PodRemedies(Record):
             edit = RestartElsewhere(workload.kind, key_of(workload), nodes=self.plan.nodes)
             yield self._with_workload_edit(edit, with_restart_annotation(workload))
 
-    def evict_unhealthy(self) -> Iterator[DrainTrial]:
+    def evict_unhealthy(self) -> Iterator[DrainEdits]:
         if self.blocked.why is BlockReason.BUDGET and not self.blocked.pod.ready:
             yield from self._with_budget_edit(EvictUnhealthyPods(self.blocked.budgets[0]))
 
-    def honor_taints(self) -> Iterator[DrainTrial]:
+    def honor_taints(self) -> Iterator[DrainEdits]:
         """Set nodeTaintsPolicy to Honor, so that topology spread ignores the cordoned node."""
         workload = self._blocked_workload()
         if workload is not None and self.blocked.why is BlockReason.BUDGET:
             for edit in HonorTaints.for_each_topology_key(workload.template.spec):
                 yield self._with_workload_edit(edit, edit.apply_to_workload(workload))
 
-    def relax_rule(self) -> Iterator[DrainTrial]:
+    def relax_rule(self) -> Iterator[DrainEdits]:
         """Relax the rule that keeps a Pending replica of the blocked pod off all other nodes."""
         workload = self._blocked_workload()
         pending = (*self.simulated.awaited_pods, *self.simulated.left_pending)
@@ -291,19 +291,19 @@ class PodRemedies(Record):
         if not replicas:
             return
         for edits in find_looser_rules(self.world, replicas[0], workload):
-            trial = self.trial
+            proposed = self.proposed
             changed = workload
             for edit in edits:
                 if not isinstance(edit, PodEdit):
                     continue
                 changed = edit.apply_to_workload(changed)
-                trial = replace(self, trial=trial)._with_workload_edit(edit, changed)
+                proposed = replace(self, proposed=proposed)._with_workload_edit(edit, changed)
                 # Wrap the new edit, so that its text says which workload to change.
-                wrapped = (InWorkload(str(owner), edit) if e is edit else e for e in trial.edits)
-                trial = replace(trial, edits=tuple(wrapped))
-            yield trial
+                wrapped = (InWorkload(str(owner), edit) if e is edit else e for e in proposed.edits)
+                proposed = replace(proposed, edits=tuple(wrapped))
+            yield proposed
 
-    def scale_up(self) -> Iterator[DrainTrial]:
+    def scale_up(self) -> Iterator[DrainEdits]:
         """Add one replica to the blocked pod's workload, so that its budget allows an eviction.
 
         This applies only if the budget can never allow an eviction at the current size, such as
@@ -334,12 +334,12 @@ class PodRemedies(Record):
             if is_enough:
                 yield scaled
             else:
-                yield from replace(self, trial=scaled).allow_one_eviction()
+                yield from replace(self, proposed=scaled).allow_one_eviction()
 
-    def reorder_nodes(self) -> Iterator[DrainTrial]:
+    def reorder_nodes(self) -> Iterator[DrainEdits]:
         """Change the upgrade's order so that the blocked node is drained last."""
         plan = self.plan
-        tried_orders = [edit.nodes for edit in self.trial.edits if isinstance(edit, OrderNodes)]
+        tried_orders = [edit.nodes for edit in self.proposed.edits if isinstance(edit, OrderNodes)]
         can_reorder = plan.replacement is not None and not plan.replacement.any_order
         if not can_reorder or self.node == plan.nodes[-1]:
             return  # no upgrade, one whose service picks the order, or the node is last already
@@ -352,10 +352,10 @@ class PodRemedies(Record):
             return
         edit = OrderNodes(order)
         changed = replace(plan, nodes=order)
-        trial = self.trial.without_edits(OrderNodes)
-        yield trial.with_edit(edit, changed, self._step_for(edit, changed))
+        proposed = self.proposed.without_edits(OrderNodes)
+        yield proposed.with_edit(edit, changed, self._step_for(edit, changed))
 
-    def add_node(self) -> Iterator[DrainTrial]:
+    def add_node(self) -> Iterator[DrainEdits]:
         """Add or uncordon as many nodes as the Pending pods need.
 
         These are the replacements of evicted pods, and the "awaited" pods: those that were Pending
@@ -363,7 +363,7 @@ class PodRemedies(Record):
         its nodes. An uncordon for the awaited pods is also tried alone, as that may be all that was
         forgotten.
         """
-        has_added = any(isinstance(edit, AddNode) for edit in self.trial.edits)
+        has_added = any(isinstance(edit, AddNode) for edit in self.proposed.edits)
         if self.blocked.why is BlockReason.BUDGET and not has_added:
             yield from self._with_room(PodRemedies._find_nodes)
 
@@ -384,9 +384,9 @@ class PodRemedies(Record):
                 return [for_all, for_awaited]
         return [room_for(lambda run: run.left_pending).find()]
 
-    def move_pods(self) -> Iterator[DrainTrial]:
+    def move_pods(self) -> Iterator[DrainEdits]:
         """Move a few replicas between the other nodes, so that the evicted pods find room."""
-        has_moved = any(isinstance(edit, MovePod) for edit in self.trial.edits)
+        has_moved = any(isinstance(edit, MovePod) for edit in self.proposed.edits)
         if self.blocked.why is BlockReason.BUDGET and not has_moved:
             yield from self._with_room(PodRemedies._find_moves)
 
@@ -395,31 +395,31 @@ class PodRemedies(Record):
         search = room_for(lambda run: [*run.awaited_pods, *run.left_pending])
         return [search.find_moves(at_any_price=False)]
 
-    def _with_room(self, find: Callable[[PodRemedies], list[Edits]]) -> Iterator[DrainTrial]:
+    def _with_room(self, find: Callable[[PodRemedies], list[Edits]]) -> Iterator[DrainEdits]:
         """Yield a trial for each set of edits that `find` returns, unless it adds nothing new."""
         # The id is a safe key, because the search keeps all its simulations alive.
-        key = find, self.trial.edits, id(self.simulated)
+        key = find, self.proposed.edits, id(self.simulated)
         if key not in self.room_cache:
             self.room_cache[key] = find(self)
         for edits in self.room_cache[key]:
-            if new_edits := tuple(edit for edit in edits if edit not in self.trial.edits):
+            if new_edits := tuple(edit for edit in edits if edit not in self.proposed.edits):
                 yield self._with_cluster_edits(new_edits)
 
-    def _with_cluster_edits(self, edits: Edits) -> DrainTrial:
-        trial = self.trial
+    def _with_cluster_edits(self, edits: Edits) -> DrainEdits:
+        proposed = self.proposed
         for edit in edits:
-            changed = with_node_edits(trial.plan, (edit,))
-            trial = trial.with_edit(edit, changed, self._step_for(edit, self.plan))
-        return trial
+            changed = with_node_edits(proposed.plan, (edit,))
+            proposed = proposed.with_edit(edit, changed, self._step_for(edit, self.plan))
+        return proposed
 
-    def bypass_budgets(self) -> Iterator[DrainTrial]:
+    def bypass_budgets(self) -> Iterator[DrainEdits]:
         """Let kubectl drain delete the pods, which no budget prevents."""
         if self.blocked.budgets:
             yield self._with_options(
                 replace(self.plan.options, disable_eviction=True), (DISABLE_EVICTION,)
             )
 
-    def delete_extra_budget(self) -> Iterator[DrainTrial]:
+    def delete_extra_budget(self) -> Iterator[DrainEdits]:
         """Delete the most permissive of several budgets that cover the blocked pod."""
         if self.blocked.why is not BlockReason.SEVERAL_BUDGETS:
             return
@@ -432,11 +432,11 @@ class PodRemedies(Record):
         *to_keep, to_delete = by_allowed
         yield from self._with_budget_edit(DeleteBudget(to_delete, tuple(to_keep)))
 
-    def allow_one_eviction(self) -> Iterator[DrainTrial]:
+    def allow_one_eviction(self) -> Iterator[DrainEdits]:
         if self.blocked.why is BlockReason.BUDGET:
             yield from self._with_budget_edit(AllowOneEviction(self.blocked.budgets[0]))
 
-    def add_instance(self) -> Iterator[DrainTrial]:
+    def add_instance(self) -> Iterator[DrainEdits]:
         """Give an operator's database with one instance a replica, to which it can switch over."""
         plan = self.plan
         simulated = self.simulated
@@ -457,7 +457,7 @@ class PodRemedies(Record):
             edit = AddInstance(*_resource_and_group(managed), managed.instances_field, 2, cordoned)
             yield from self._with_new_edit(edit, replace(plan, snapshot=snapshot))
 
-    def one_at_a_time(self) -> Iterator[DrainTrial]:
+    def one_at_a_time(self) -> Iterator[DrainEdits]:
         """Split a drain of several nodes, if a budget waits for a pod that needs one of them."""
         plan = self.plan
         blocked = self.blocked
@@ -465,18 +465,18 @@ class PodRemedies(Record):
         lacks_room = blocked.why is BlockReason.BUDGET and not stays_despite_room(
             self.simulated, blocked
         )
-        option_edits = [edit for edit in self.trial.edits if isinstance(edit, AddDrainOptions)]
-        has_other_edits = len(option_edits) < len(self.trial.edits)
+        option_edits = [edit for edit in self.proposed.edits if isinstance(edit, AddDrainOptions)]
+        has_other_edits = len(option_edits) < len(self.proposed.edits)
         if drains_several and lacks_room and not has_other_edits:
             # The default upgrade strategy drains and uncordons one node after the other.
             changed = replace(plan, replacement=NodeReplacement())
             for_first_node = [replace(edit, nodes=plan.nodes[:1]) for edit in option_edits]
-            trial = self.trial.without_edits(AddDrainOptions)
+            proposed = self.proposed.without_edits(AddDrainOptions)
             for new_edit in (OneNodeAtATime(), *for_first_node):
-                trial = trial.with_edit(new_edit, changed, self._step_for(new_edit, plan))
-            yield trial
+                proposed = proposed.with_edit(new_edit, changed, self._step_for(new_edit, plan))
+            yield proposed
 
-    def loosen_via_operator(self) -> Iterator[DrainTrial]:
+    def loosen_via_operator(self) -> Iterator[DrainEdits]:
         """Change a custom resource so that its operator allows one eviction, or has no budgets."""
         plan = self.plan
         simulated = self.simulated
@@ -506,14 +506,14 @@ class PodRemedies(Record):
 
     # Helpers that add an edit to the trial.
 
-    def _with_new_edit(self, edit: Edit, plan: Maintenance) -> Iterator[DrainTrial]:
-        if edit not in self.trial.edits:
-            yield self.trial.with_edit(edit, plan, self._step_for(edit, self.plan))
+    def _with_new_edit(self, edit: Edit, plan: Maintenance) -> Iterator[DrainEdits]:
+        if edit not in self.proposed.edits:
+            yield self.proposed.with_edit(edit, plan, self._step_for(edit, self.plan))
 
-    def _with_budget_edit(self, edit: BudgetEdit) -> Iterator[DrainTrial]:
+    def _with_budget_edit(self, edit: BudgetEdit) -> Iterator[DrainEdits]:
         """Yield the trial with an edit of a budget, unless that is futile or changes nothing."""
         plan = self.plan
-        if edit in self.trial.edits or edit.budget not in plan.snapshot.all(PodDisruptionBudget):
+        if edit in self.proposed.edits or edit.budget not in plan.snapshot.all(PodDisruptionBudget):
             return
         if self.stuck.operators.writer_of(edit.budget):
             return  # the operator would revert it
@@ -524,7 +524,7 @@ class PodRemedies(Record):
         if changed.all(PodDisruptionBudget) != plan.cluster.snapshot.all(PodDisruptionBudget):
             yield from self._with_new_edit(edit, replace(plan, snapshot=changed))
 
-    def _with_workload_edit(self, edit: Edit, changed: Rollable) -> DrainTrial:
+    def _with_workload_edit(self, edit: Edit, changed: Rollable) -> DrainEdits:
         """Return the trial plus an edit that changes a workload.
 
         The workload is changed before the first node is drained.
@@ -537,7 +537,7 @@ class PodRemedies(Record):
         if isinstance(edit, PodEdit):
             original = self.plan.snapshot.get(type(changed), f"{changed.namespace}/{changed.name}")
             step = edit.workload_step(original or changed)
-        return self.trial.with_edit(edit, plan, step)
+        return self.proposed.with_edit(edit, plan, step)
 
     def _step_for(self, edit: Edit, plan: Maintenance) -> Step:
         return edit.linked_step(self.stuck.blocked[0].pod.pod, plan.cluster)
@@ -561,5 +561,5 @@ def _resource_and_group(managed: ManagedResource) -> tuple[ObjectIdentity, str]:
     return ObjectIdentity(*managed.owner), managed.resource.group
 
 
-DrainRemedy = Callable[[PodRemedies], Iterator[DrainTrial]]
+DrainRemedy = Callable[[PodRemedies], Iterator[DrainEdits]]
 """One of the public methods of `PodRemedies`, such as `PodRemedies.add_node`."""

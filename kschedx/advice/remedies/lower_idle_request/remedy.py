@@ -10,16 +10,16 @@ from typing import Final
 
 from kschedx.advice.remedies.node_search.remedy import can_search_edits
 from kschedx.advice.remedies.remedy import Remedy
-from kschedx.advice.trials.incident import Incident, Proposal
+from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.model.api.metrics import PodMetrics
 
 
-def _revise(incident: Incident) -> Iterator[Proposal]:
+def _revise(search: RemedySearch) -> Iterator[Proposal]:
     """Yield the cuts that metrics support, and withdraw the guessed cuts that they replace."""
-    evidence = incident.evidence
-    if evidence is None or incident.outcomes is None or incident.waiting_is_enough:
+    evidence = search.evidence
+    if evidence is None or search.outcomes is None or search.waiting_is_enough:
         return
-    if not (evidence.shortage and evidence.snapshot.all(PodMetrics) and can_search_edits(incident)):
+    if not (evidence.shortage and evidence.snapshot.all(PodMetrics) and can_search_edits(search)):
         return
 
     # Few snapshots have metrics, so the search is imported only when it is needed.
@@ -28,16 +28,16 @@ def _revise(incident: Incident) -> Iterator[Proposal]:
     # A fix's `codes` are the kinds of its edits. Without a proviso, such as "if that is enough", a
     # complete fix is no guess, and needs no replacement.
     certain_codes = {
-        fix.codes for fix in incident.fixes if fix.solves_problem and not fix.edits[0].proviso
+        fix.codes for fix in search.fixes if fix.solves_problem and not fix.edits[0].proviso
     }
-    search = UnusedRoom(incident, evidence, evidence.shortage, incident.outcomes)
-    for cut in search.candidates():
+    cuts = UnusedRoom(search, evidence, evidence.shortage, search.outcomes)
+    for cut in cuts.candidates():
         if cut.codes in certain_codes:
             continue
         if cut.is_simulated:  # it was simulated, and is not merely advice to measure the use
-            guesses = [fix for fix in incident.fixes if fix.codes == cut.codes]
+            guesses = [fix for fix in search.fixes if fix.codes == cut.codes]
             for guess in guesses:
-                incident.withdraw(guess)
+                search.withdraw(guess)
         yield cut
 
 

@@ -21,8 +21,8 @@ from kschedx.advice.kubectl import checks
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.amounts import minimize_amounts
 from kschedx.advice.trials.fix_rule import DOES_NOT_HELP, ONLY_MOVES
-from kschedx.advice.trials.incident import Incident
 from kschedx.advice.trials.outcomes import OutcomeSimulator
+from kschedx.advice.trials.remedy_search import RemedySearch
 from kschedx.base.record import Record, replace
 from kschedx.base.work import Allowance, SearchKind
 from kschedx.diagnosis.explain.evidence import Evidence
@@ -59,7 +59,7 @@ class _Oversized(Record):
 class UnusedRoom(Record):
     """The search for one Pending pod for which the nodes lack cpu or memory."""
 
-    incident: Incident
+    search: RemedySearch
     """The workload whose pod waits, with the fixes that have been found so far."""
     evidence: Evidence
     shortage: Shortage
@@ -73,9 +73,9 @@ class UnusedRoom(Record):
         """
         if self.shortage.resource not in MEASURED_RESOURCES:
             return
-        if self._succeeds_cleanly(edits=(), pod=self.incident.pod):
+        if self._succeeds_cleanly(edits=(), pod=self.search.pod):
             return  # The workload gets its nodes without any cut.
-        own_request = self._most_oversized_request(self.incident.pod)
+        own_request = self._most_oversized_request(self.search.pod)
         own_fix = None
         if own_request and self._is_allowed(own_request) and not own_request.needs_peak:
             own_fix = self._find_fix(own_request)
@@ -96,7 +96,7 @@ class UnusedRoom(Record):
     def _most_oversized_request(self, pod: Pod) -> _Oversized | None:
         """Return the request of the pod's container that can spare the most; None if none can."""
         resource = self.shortage.resource
-        cluster = self.incident.cluster
+        cluster = self.search.cluster
         request = OversizedRequest.of(pod, resource, cluster)
         if request is None:
             return None
@@ -119,7 +119,7 @@ class UnusedRoom(Record):
         requests = []
         for idle in idle_requests(self.shortage.resource, self.shortage.near_nodes, self.evidence):
             # A pod that only a simulation has made has no metrics, and no command can name it.
-            if not idle.suffices or self.incident.cluster.find(idle.pod.key) is None:
+            if not idle.suffices or self.search.cluster.find(idle.pod.key) is None:
                 continue
             if not rollable_owner(idle.pod, self.evidence.snapshot):
                 continue
@@ -133,7 +133,7 @@ class UnusedRoom(Record):
     def _is_allowed(self, request: _Oversized) -> bool:
         """Return whether the rules for fixes permit this cut, so that it is worth simulating."""
         candidate = Fix(next(self._deepest_cuts(request)))
-        return self.incident.review.is_worth_simulating(candidate, with_details=False)
+        return self.search.review.is_worth_simulating(candidate, with_details=False)
 
     def _deepest_cuts(self, request: _Oversized) -> Iterator[Edits]:
         """Yield the ways to make the deepest cut, each as a set of edits.
@@ -164,13 +164,13 @@ class UnusedRoom(Record):
                 if not self._only_moves_a_pod(edits):
                     return self._build_candidate(minimize_amounts(edits, self._is_enough), request)
                 # A DaemonSet needs room on each of its nodes, which no move gives it.
-                if is_one_per_node(self.incident.pod) and self._frees_whole_pod(edits):
+                if is_one_per_node(self.search.pod) and self._frees_whole_pod(edits):
                     return self._build_candidate(
                         minimize_amounts(edits, self._frees_whole_pod), request
                     )
-                self.incident.review.reject(Fix(edits), ONLY_MOVES)
+                self.search.review.reject(Fix(edits), ONLY_MOVES)
                 return None
-            self.incident.review.reject(Fix(deepest), DOES_NOT_HELP)
+            self.search.review.reject(Fix(deepest), DOES_NOT_HELP)
         return None
 
     def _only_moves_a_pod(self, edits: Edits) -> bool:
@@ -213,17 +213,17 @@ class UnusedRoom(Record):
         """
         if isinstance(edit := edits[0], LowerOtherRequest):
             return edit.neighbour_edits, edit.neighbour_pod(self.evidence.snapshot)
-        return edits, self.incident.pod
+        return edits, self.search.pod
 
     def _outcome(self, edits: Edits, pod: Pod) -> Outcome | None:
         """Simulate the edits, and return how far the workload of `pod` gets; None if unknown."""
-        if pod is self.incident.pod:
-            return self.incident.outcome(edits, WantedOutcome.WITHOUT_VICTIMS)
+        if pod is self.search.pod:
+            return self.search.outcome(edits, WantedOutcome.WITHOUT_VICTIMS)
         return self.outcomes.of(edits, pod, WantedOutcome.WITHOUT_VICTIMS)
 
     def _is_refused(self, edits: Edits) -> bool:
         """Return whether the cut is forbidden, or the API server would refuse the new pods."""
-        if forbidden_reason(*self._as_changed_workload(edits), self.incident.cluster):
+        if forbidden_reason(*self._as_changed_workload(edits), self.search.cluster):
             return True
         outcome = self._outcome(*self._as_changed_workload(edits))
         return bool(outcome and outcome.stop and outcome.stop.code is StopCode.REFUSED)
@@ -240,17 +240,17 @@ class UnusedRoom(Record):
         rolls_out = not self._is_refused(edits) and self._succeeds_cleanly(
             *self._as_changed_workload(edits)
         )
-        return rolls_out and self._succeeds_cleanly(edits, self.incident.pod)
+        return rolls_out and self._succeeds_cleanly(edits, self.search.pod)
 
     def _build_candidate(self, edits: Edits, request: _Oversized) -> Fix:
         """Return the edits as a tested fix, with its commands and its warnings."""
-        pod = self.incident.pod
+        pod = self.search.pod
         check = self._peak_use_check(request)
-        first, *rest = steps_for_edits(edits, pod, self.incident.cluster)
+        first, *rest = steps_for_edits(edits, pod, self.search.cluster)
         # The user should look at the real use before running any command.
         first = replace(first, confirm=check.command, look_for=check.look_for, is_check_first=True)
         fix = Fix(edits, Delivery((first, *rest)), notes=tuple(self._evidence_rows(request)))
-        fix = self.incident.tested(fix)
+        fix = self.search.tested(fix)
         if self._is_own(request):
             return fix
 
@@ -259,7 +259,7 @@ class UnusedRoom(Record):
             fix = fix.with_rows(Row(Label.NOTE, text))
         # A dip is a temporary drop in the neighbour's number of Ready pods.
         rollout = self._outcome(*self._as_changed_workload(edits))
-        if rollout and (dip := Dip.of(rollout, Naming(self.incident.cluster, pod.namespace))):
+        if rollout and (dip := Dip.of(rollout, Naming(self.search.cluster, pod.namespace))):
             return fix.with_price(dips=(dip,)).with_rows(dip.row)
         name = self.evidence.workload_of(request.pod)
         return fix.with_rows(Row(Label.HARM, f"replaces the pods of {name} in a rollout"))

@@ -13,45 +13,45 @@ from typing import TYPE_CHECKING, Final
 
 from kschedx.advice.edits.moves import MovePod
 from kschedx.advice.fix import Fix
+from kschedx.advice.problem import Problem
 from kschedx.advice.remedies.diagnosis_steps.common_steps import wait_step
 from kschedx.advice.remedies.node_search.remedy import can_search_edits, is_fix_needless
 from kschedx.advice.remedies.node_search.search import waiting_siblings
 from kschedx.advice.remedies.remedy import RISKS_OF_MISSING_PODS, Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.trials.facts import ProblemFacts
-from kschedx.advice.trials.incident import Incident, Proposal
 from kschedx.advice.trials.places import would_be_shown
+from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.advice.trials.search import ProposedEdits
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.replay.simulate.initial_state import SIMULATED_UID_PREFIX
 
 if TYPE_CHECKING:
-    from kschedx.advice.trials.goal import Goal
+    from kschedx.advice.trials.goal import GoalSearch
 
 
-def _propose(incident: Incident) -> Iterator[Proposal]:
+def _propose(search: RemedySearch) -> Iterator[Proposal]:
     """Yield at most one fix, with the moves that give the waiting pod and its siblings nodes."""
-    evidence = incident.evidence
-    if evidence is None or incident.outcomes is None or incident.is_tested_with_change:
+    evidence = search.evidence
+    if evidence is None or search.outcomes is None or search.is_tested_with_change:
         return
-    if is_fix_needless(incident) or not can_search_edits(incident):
+    if is_fix_needless(search) or not can_search_edits(search):
         return
     # The pod needs no move if it gets a node by itself, or once it is recreated from the newer
     # revision of its StatefulSet.
     has_simpler_way = wait_step(evidence) is not None or evidence.what_if.outdated
-    if has_simpler_way and not incident.is_foreseen:
+    if has_simpler_way and not search.is_foreseen:
         return
-    harmless_fixes = [fix for fix in incident.fixes if not fix.harm]
-    card_fixes = list(filter(incident.review.would_show, harmless_fixes))
-    if not (incident.wants_details or would_be_shown(RemedyKind.MOVE_POD, card_fixes)):
+    harmless_fixes = [fix for fix in search.fixes if not fix.harm]
+    card_fixes = list(filter(search.review.would_show, harmless_fixes))
+    if not (search.wants_details or would_be_shown(RemedyKind.MOVE_POD, card_fixes)):
         return
 
     from kschedx.advice.remedies.moves.plans import MoveSolver  # it is slow to import
 
-    cluster = incident.cluster_with_all_pods
+    cluster = search.cluster_with_all_pods
     siblings = waiting_siblings(evidence.pod, cluster)
-    solver = MoveSolver(evidence.attempt, siblings, cluster, incident.scheduler, _is_real)
-    yield from solver.find_fixes(incident.fixes, incident.outcomes, incident.review)
+    solver = MoveSolver(evidence.attempt, siblings, cluster, search.scheduler, _is_real)
+    yield from solver.find_fixes(search.fixes, search.outcomes, search.review)
 
 
 def _is_real(pod: PodView) -> bool:
@@ -59,7 +59,7 @@ def _is_real(pod: PodView) -> bool:
     return not pod.pod.metadata.uid.startswith(SIMULATED_UID_PREFIX)
 
 
-def propose_moves_before_change(goal: Goal) -> Iterator[ProposedEdits]:
+def propose_moves_before_change(goal: GoalSearch) -> Iterator[ProposedEdits]:
     """Yield a trial of harmless moves to make before the user's change, so that its pods fit.
 
     The trial has no edits if no such moves are found.
@@ -72,7 +72,7 @@ def propose_moves_before_change(goal: Goal) -> Iterator[ProposedEdits]:
         yield ProposedEdits(room.find_moves(at_any_price=False), is_exact=True)
 
 
-def has_chain_of_moves(candidate: Fix, _: ProblemFacts) -> bool:
+def has_chain_of_moves(candidate: Fix, _: Problem) -> bool:
     """Return whether the fix moves a pod only to make room for another pod that it moves."""
     moves = [edit for edit in candidate.edits if isinstance(edit, MovePod)]
     source_nodes = {move.node for move in moves}

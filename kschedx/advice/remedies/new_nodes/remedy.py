@@ -14,14 +14,14 @@ from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.deletions import RecreatePods
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.fix import Fix
+from kschedx.advice.problem import Problem
 from kschedx.advice.remedies.new_nodes.manual import larger_machine_steps
 from kschedx.advice.remedies.new_nodes.models import nodes_for_pod
 from kschedx.advice.remedies.remedy import RISKS_OF_MISSING_PODS, Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.culprit import blamed_pods
-from kschedx.advice.trials.facts import ProblemFacts
-from kschedx.advice.trials.incident import Incident, Proposal
 from kschedx.advice.trials.places import would_be_shown
+from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.advice.trials.search import ProposedEdits
 from kschedx.model.cluster.ownership import workload_kind
 from kschedx.model.cluster.target_pools import TargetPools
@@ -30,7 +30,7 @@ from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes.room import ClaimInUse, HostPortTaken
 
 if TYPE_CHECKING:
-    from kschedx.advice.trials.goal import Goal
+    from kschedx.advice.trials.goal import GoalSearch
 
 
 def _propose_nodes(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
@@ -39,28 +39,28 @@ def _propose_nodes(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
         yield from nodes_for_pod(attempt, TargetPools(attempt.pod.pod, cluster))
 
 
-def _propose_larger_machine(incident: Incident) -> Iterator[Proposal]:
+def _propose_larger_machine(search: RemedySearch) -> Iterator[Proposal]:
     """Yield the advice to enlarge the machine, if the whole cluster runs on one computer."""
-    if evidence := incident.evidence:
+    if evidence := search.evidence:
         yield from map(Fix.of_manual_step, larger_machine_steps(evidence))
 
 
-def _extend_to_whole_rollout(incident: Incident) -> Iterator[Proposal]:
+def _extend_to_whole_rollout(search: RemedySearch) -> Iterator[Proposal]:
     """Yield a fix with more nodes, if those for the waiting pods leave their rollout stuck."""
-    outcomes = incident.outcomes
-    if incident.is_foreseen or outcomes is None or not incident.facts.can_be_repeated:
+    outcomes = search.outcomes
+    if search.is_foreseen or outcomes is None or not search.problem.can_be_repeated:
         return
-    node_fixes = [fix for fix in incident.fixes if set(fix.codes) == {AddNode.code}]
+    node_fixes = [fix for fix in search.fixes if set(fix.codes) == {AddNode.code}]
     if not node_fixes or not all(fix.is_partial for fix in node_fixes):
         return
     from kschedx.advice.remedies.new_nodes.room_for_rollout import (
         nodes_for_whole_rollout,  # it is slow to import
     )
 
-    yield from nodes_for_whole_rollout(node_fixes[0], incident, outcomes)
+    yield from nodes_for_whole_rollout(node_fixes[0], search, outcomes)
 
 
-def propose_nodes_before_change(goal: Goal) -> Iterator[ProposedEdits]:
+def propose_nodes_before_change(goal: GoalSearch) -> Iterator[ProposedEdits]:
     """Yield a trial that adds nodes before the user's change, so that no pod stays Pending.
 
     The nodes are for all workloads that lose pods or, if that fails, only for the goal's workload.
@@ -88,7 +88,7 @@ def propose_nodes_before_change(goal: Goal) -> Iterator[ProposedEdits]:
         yield ProposedEdits(search.find_moves(at_any_price=True), is_exact=True)
 
 
-def buys_machine_for_surge(candidate: Fix, problem: ProblemFacts) -> bool:
+def buys_machine_for_surge(candidate: Fix, problem: Problem) -> bool:
     """Return whether the fix adds a node for a rollout that its own host port or volume blocks.
 
     That counts only if another rollout strategy works, and no other workload is to blame.

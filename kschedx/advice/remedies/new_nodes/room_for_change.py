@@ -1,8 +1,9 @@
 """Sets up the search for the new nodes, or moves of pods, that the user's change needs.
 
-A `Goal` is one risk of the change that a fix should remove, such as a stuck rollout. `RoomSearch`
-searches by simulating the change again and again, and this module connects the two. It also records
-why pods stay Pending on the way, so that the answer can say what would stop the rollout next.
+A `GoalSearch` is one risk of the change that a fix should remove, such as a stuck rollout.
+`RoomSearch` searches by simulating the change again and again, and this module connects the two. It
+also records why pods stay Pending on the way, so that the answer can say what would stop the
+rollout next.
 """
 
 from collections.abc import Sequence
@@ -11,7 +12,7 @@ from typing import Final
 
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.remedies.new_nodes.more_room import RoomSearch, SimulationEnding
-from kschedx.advice.trials.goal import Goal, SimulatedTrial
+from kschedx.advice.trials.goal import GoalSearch, SimulatedEdits
 from kschedx.advice.trials.risk_of_change import changed_nodes
 from kschedx.advice.trials.search import ProposedEdits
 from kschedx.changes.detection.runs import drain_in
@@ -25,7 +26,7 @@ from kschedx.replay.simulate.pod_limit import has_huge_pending_workload
 _MAX_NEW_NODES: Final = 200
 
 
-def room_search_for(goal: Goal, *, for_others_too: bool = True) -> RoomSearch | None:
+def room_search_for(goal: GoalSearch, *, for_others_too: bool = True) -> RoomSearch | None:
     """Return the search for the room that removes the goal's risk; None if it does not apply.
 
     With `for_others_too`, the other workloads that the change leaves short must get room as well.
@@ -44,7 +45,7 @@ def room_search_for(goal: Goal, *, for_others_too: bool = True) -> RoomSearch | 
     return _build_search(goal, owners)
 
 
-def _build_search(goal: Goal, owners: Sequence[Owner]) -> RoomSearch:
+def _build_search(goal: GoalSearch, owners: Sequence[Owner]) -> RoomSearch:
     """Return the search for room for these workloads, the first of which is the goal's."""
     world = goal.run.world
     control_plane = goal.run.scenario.control_plane
@@ -85,7 +86,7 @@ def _build_search(goal: Goal, owners: Sequence[Owner]) -> RoomSearch:
     )
 
 
-def _explain_pending_pod(tried: SimulatedTrial, owners: Sequence[Owner]) -> Evidence | None:
+def _explain_pending_pod(tried: SimulatedEdits, owners: Sequence[Owner]) -> Evidence | None:
     """Return the evidence on the pod that needs a node next; None if no pod does.
 
     For a rollout, also record it in `goal.obstacles` if its kind of cause is a new one.
@@ -101,7 +102,7 @@ def _explain_pending_pod(tried: SimulatedTrial, owners: Sequence[Owner]) -> Evid
     return evidence
 
 
-def later_obstacle(goal: Goal) -> Row | None:
+def later_obstacle(goal: GoalSearch) -> Row | None:
     """Return a row on what would stop the rollout once its first obstacle is gone, or None."""
     for evidence in list(goal.obstacles.values())[1:]:
         nodes = evidence.funnel.remaining_nodes

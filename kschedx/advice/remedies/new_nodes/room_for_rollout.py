@@ -13,8 +13,8 @@ from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.new_nodes.more_room import RoomSearch, SimulationEnding
-from kschedx.advice.trials.incident import Incident
 from kschedx.advice.trials.outcomes import OutcomeSimulator
+from kschedx.advice.trials.remedy_search import RemedySearch
 from kschedx.base.record import replace
 from kschedx.base.work import Allowance, SearchKind, extra_work_limit
 from kschedx.replay.simulate.experiment import WantedOutcome
@@ -24,10 +24,10 @@ _MAX_NEW_NODES: Final = 30
 
 
 def nodes_for_whole_rollout(
-    partial_fix: Fix, incident: Incident, outcomes: OutcomeSimulator
+    partial_fix: Fix, search: RemedySearch, outcomes: OutcomeSimulator
 ) -> Iterator[Fix]:
     """Yield a fix with enough nodes in place of `partial_fix`, whose new nodes are too few."""
-    pod = incident.pod
+    pod = search.pod
     is_out_of_work = extra_work_limit()
 
     def simulate(edits: Edits) -> SimulationEnding:
@@ -37,13 +37,13 @@ def nodes_for_whole_rollout(
         return SimulationEnding(outcome.reaches_goal, partial(outcomes.explain_stop, edits, pod))
 
     added = [edit for edit in partial_fix.edits if isinstance(edit, AddNode)]
-    replicas = incident.workload.desired_pods if incident.workload else 1
+    replicas = search.workload.desired_pods if search.workload else 1
     # Each workload that has a waiting pod may have as many to come as this one. The search
     # doubles its numbers, and so needs as many again.
-    pod_count = replicas * len(incident.cluster.waiting)
-    search = RoomSearch(
-        incident.cluster,
-        incident.scheduler,
+    pod_count = replicas * len(search.cluster.waiting)
+    room = RoomSearch(
+        search.cluster,
+        search.scheduler,
         simulate,
         min(2 * pod_count, _MAX_NEW_NODES),
         [edit.copied_node for edit in added],
@@ -51,11 +51,11 @@ def nodes_for_whole_rollout(
     )
     edits: Edits = ()
     with Allowance(SearchKind.FURTHER_FIXES):
-        edits = search.find(partial_fix.edits)
+        edits = room.find(partial_fix.edits)
     if is_out_of_work():
         return  # the numbers may be higher than needed
     if edits and all(isinstance(edit, AddNode) for edit in edits):
-        fix = incident.tested(replace(partial_fix, edits=edits).with_trial(nodes=()))
+        fix = search.tested(replace(partial_fix, edits=edits).with_trial(nodes=()))
         if fix.solves_problem:
-            incident.withdraw(partial_fix)
+            search.withdraw(partial_fix)
             yield fix

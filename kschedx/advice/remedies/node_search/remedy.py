@@ -1,6 +1,6 @@
 """Starts the search for edits that get a waiting pod a node, those of its diagnosis first.
 
-An edit is one change to the pod or the cluster, such as a new toleration. An `Incident` is the
+An edit is one change to the pod or the cluster, such as a new toleration. An `RemedySearch` is the
 workload in trouble, with the fixes so far, and its `Investigation` has the pod's diagnosis. If the
 pod has a node but does not start, only the diagnosis's edits are tested, on the pod's replacement.
 """
@@ -20,7 +20,7 @@ from kschedx.advice.remedies.node_search.edit_sets import is_fixable
 from kschedx.advice.remedies.node_search.search import Hints, solve_pod
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trial import Trial
-from kschedx.advice.trials.incident import Incident, Proposal
+from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.mutations.new_pod import replacement_of
 from kschedx.replay.autoscalers.scale_up import Obstacle
@@ -40,41 +40,41 @@ def edits_of_diagnosis(investigation: Investigation) -> tuple[Edits, ...]:
     return tuple(edits for edits in proposed if not isinstance(edits[0], UndoRollout))
 
 
-def can_search_edits(incident: Incident) -> bool:
+def can_search_edits(search: RemedySearch) -> bool:
     """Return whether the pod has no node, and edits can be tested by scheduling it again."""
-    investigation = incident.investigation
+    investigation = search.investigation
     if investigation is None or investigation.evidence.placement is not None:
         return False
     # A batch scheduler, such as Volcano, decides about whole groups of pods.
-    if Ability.BATCH in incident.scheduler.abilities:
+    if Ability.BATCH in search.scheduler.abilities:
         return False
     return bool(edits_of_diagnosis(investigation)) or is_fixable(investigation.evidence.attempt)
 
 
-def is_fix_needless(incident: Incident) -> bool:
+def is_fix_needless(search: RemedySearch) -> bool:
     """Return whether nobody would read a fix, because the pod is about to get a node anyway.
 
     If it gets an existing node, a user who wants details is still shown the fixes.
     """
-    gets_new_node = incident.evidence is not None and incident.evidence.gets_new_node
-    return incident.waiting_is_enough and (gets_new_node or not incident.wants_details)
+    gets_new_node = search.evidence is not None and search.evidence.gets_new_node
+    return search.waiting_is_enough and (gets_new_node or not search.wants_details)
 
 
-def hints_for(incident: Incident, investigation: Investigation) -> Hints:
+def hints_for(search: RemedySearch, investigation: Investigation) -> Hints:
     """Return what the search needs to know about the diagnosis and about the fixes so far."""
     evidence = investigation.evidence
     proposals = proposals_for(investigation)
     cloud_fails = evidence.scale_up is not None and evidence.scale_up.obstacle in _CANNOT_GROW
     has_repair = any(step.repairs_cause and step.changes for step in proposals.manual_steps)
-    codes_of_complete_fixes = {fix.codes for fix in incident.fixes if fix.solves_problem}
+    codes_of_complete_fixes = {fix.codes for fix in search.fixes if fix.solves_problem}
     has_simulated_fix = any(
-        fix.solves_problem and not fix.harm and incident.review.would_show(fix)
-        for fix in incident.fixes
+        fix.solves_problem and not fix.harm and search.review.would_show(fix)
+        for fix in search.fixes
     )
 
     def allows(edits: Edits) -> bool:
         repeats_a_fix = tuple(edit.code for edit in edits) in codes_of_complete_fixes
-        return not repeats_a_fix and all(map(incident.can_make, edits))
+        return not repeats_a_fix and all(map(search.can_make, edits))
 
     return Hints(
         edits_of_diagnosis(investigation),
@@ -83,26 +83,26 @@ def hints_for(incident: Incident, investigation: Investigation) -> Hints:
         cannot_grow=cloud_fails and not pool_fixes(evidence),
         has_other_fix=has_repair or has_pool_fix(evidence),
         is_solved=has_simulated_fix,
-        with_details=incident.wants_details,
+        with_details=search.wants_details,
         # In that case the caller simulates each result, together with the user's change.
-        outcomes=None if incident.is_tested_with_change else incident.outcomes,
+        outcomes=None if search.is_tested_with_change else search.outcomes,
     )
 
 
-def _propose(incident: Incident) -> Iterator[Proposal]:
-    investigation = incident.investigation
-    if investigation is None or is_fix_needless(incident):
+def _propose(search: RemedySearch) -> Iterator[Proposal]:
+    investigation = search.investigation
+    if investigation is None or is_fix_needless(search):
         return
     evidence = investigation.evidence
-    if can_search_edits(incident):
-        hints = hints_for(incident, investigation)
-        cluster = incident.cluster_with_all_pods
-        yield from solve_pod(evidence.attempt, cluster, incident.scheduler, hints, incident.review)
+    if can_search_edits(search):
+        hints = hints_for(search, investigation)
+        cluster = search.cluster_with_all_pods
+        yield from solve_pod(evidence.attempt, cluster, search.scheduler, hints, search.review)
     elif evidence.placement is not None:  # The pod has a node, but does not start.
         for edits in edits_of_diagnosis(investigation):
             if _can_be_simulated(edits, evidence.pod):
-                incident.review.replays += 1
-                yield _test_for_placed_pod(edits, incident)
+                search.review.replays += 1
+                yield _test_for_placed_pod(edits, search)
 
 
 def _can_be_simulated(edits: Edits, pod: Pod) -> bool:
@@ -115,13 +115,13 @@ def _can_be_simulated(edits: Edits, pod: Pod) -> bool:
     )
 
 
-def _test_for_placed_pod(edits: Edits, incident: Incident) -> Fix:
+def _test_for_placed_pod(edits: Edits, search: RemedySearch) -> Fix:
     """Test edits for a pod that has a node already, by scheduling the pod that would replace it."""
-    pod = incident.pod
-    cluster = incident.cluster
+    pod = search.pod
+    cluster = search.cluster
     replacement = replacement_of(pod, cluster.snapshot)
     new_pod, new_cluster = apply_all(edits, replacement, cluster.without_pods([pod.key]))
-    attempt = incident.scheduler.attempt(new_cluster.view(new_pod), new_cluster, dry_runs=False)
+    attempt = search.scheduler.attempt(new_cluster.view(new_pod), new_cluster, dry_runs=False)
     winners = attempt.winners
     feasible = attempt.feasible
     edited_pod, _ = apply_all(edits, pod, cluster)
@@ -133,7 +133,7 @@ def _test_for_placed_pod(edits: Edits, incident: Incident) -> Fix:
 
     fix = Fix(edits, trial=Trial(nodes=winners), repairs_cause=True)
     fix = fix.with_other_nodes(feasible, new_pod, new_cluster)
-    tested = incident.tested(fix)
+    tested = search.tested(fix)
     stop = tested.outcome and tested.outcome.stop
     # The simulation does not see every field, such as the name of a Secret. So if this pod stays
     # unready in it, that does not prove the fix wrong.

@@ -199,7 +199,7 @@ class _PodSolver(Solver[ProposedEdits]):
         outranks = any(lowest < priority for lowest in self.cluster.by_lowest_priority)
         return outranks and not (preemption is not None and preemption.nominated)
 
-    def trials(self) -> Iterator[ProposedEdits]:
+    def proposals(self) -> Iterator[ProposedEdits]:
         attempt = self.attempt
         general = self._edit_sets(attempt, self.cluster, self.usable) if is_fixable(attempt) else ()
         first = (
@@ -245,17 +245,17 @@ class _PodSolver(Solver[ProposedEdits]):
     def kind_of(self, edits: Edits) -> RemedyKind:
         return self.usable.kind_of(edits)
 
-    def replay(self, trial: ProposedEdits) -> Fix | None:
+    def replay(self, proposed: ProposedEdits) -> Fix | None:
         # Once the user has a fix, further ones get less effort.
-        has_fix_already = trial.is_alternative or self.hints.has_other_fix
+        has_fix_already = proposed.is_alternative or self.hints.has_other_fix
         is_large = (
             len(self.cluster.nodes) > MAX_NODES_FOR_SAMPLING and not self.hints.may_use_any_pool
         )
-        if has_fix_already and is_large and self.kind_of(trial.edits) is RemedyKind.PRIORITY:
-            self.review.reject(Fix(trial.edits), TOO_COSTLY)
+        if has_fix_already and is_large and self.kind_of(proposed.edits) is RemedyKind.PRIORITY:
+            self.review.reject(Fix(proposed.edits), TOO_COSTLY)
             return None
         with less_extra_work() if has_fix_already else nullcontext():
-            return self._build_fix(trial.edits)
+            return self._build_fix(proposed.edits)
 
     def _build_fix(self, edits: Edits) -> Fix | None:
         """Return the fix that these edits lead to; None if they do not help.

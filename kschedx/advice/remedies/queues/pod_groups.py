@@ -94,11 +94,11 @@ class GroupSolver(Solver[ProposedEdits]):
         review.replays = self.sessions
         return fixes
 
-    def trials(self) -> Iterator[ProposedEdits]:
+    def proposals(self) -> Iterator[ProposedEdits]:
         for edits in dict.fromkeys(filter(None, self._edit_sets())):
             yield ProposedEdits(with_whole_resizes(edits, self.cluster, self.pending_pod()))
 
-    def replay(self, trial: ProposedEdits) -> Fix | None:
+    def replay(self, proposed: ProposedEdits) -> Fix | None:
         """Return the trial as a fix with the mildest amounts; None if it starts no further pod."""
         session_with = cache(self._session_with)
         outcome_with = cache(lambda edits: self._outcome_in(session_with(edits) or self.batch))
@@ -112,8 +112,8 @@ class GroupSolver(Solver[ProposedEdits]):
         # `fit_amounts` may raise the amounts in the edits by what this many more pods need.
         unplaced = max(self.group.min_member, len(self.group.members)) - self.group.placed
         more_pods = max(unplaced, _MAX_NODES - 1)
-        edits = fit_amounts(trial.edits, starts_all, more_pods) or fit_amounts(
-            trial.edits, helps, more_pods
+        edits = fit_amounts(proposed.edits, starts_all, more_pods) or fit_amounts(
+            proposed.edits, helps, more_pods
         )
         if not edits or (batch := session_with(edits)) is None:
             return None

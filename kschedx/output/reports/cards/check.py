@@ -59,7 +59,7 @@ def problem_card(problem: Problem) -> Card:
     # An object has a command if it is input that must be rendered first, such as a Helm chart.
     if commands := [affected.command for affected in problem.objects if affected.command]:
         # Imported late, because it is slow to load and rarely needed.
-        from kschedx.advice.problems.check_input import fixes_for_unrendered
+        from kschedx.advice.searches.check_input import fixes_for_unrendered
 
         items = fixes_for_unrendered(commands, problem.fixes)
     fixes = Fixes(items, rejected=problem.rejected_fixes)

@@ -2,7 +2,7 @@
 
 The fixes come from three sources. Corrections mend a mistake in the script itself, such as a
 misspelled value. Workarounds are commands after which the API server accepts a change that it has
-refused. The usual search (`RiskProblem`) proposes other edits, such as more nodes.
+refused. The usual search (`ChangeSearch`) proposes other edits, such as more nodes.
 """
 
 import json
@@ -11,12 +11,7 @@ from itertools import takewhile
 from typing import Any, Final
 
 from kschedx.advice.fix import Fix
-from kschedx.advice.pipeline import AdviceProblem, ManualProblem, advise
-from kschedx.advice.problems.change_fixes import ChangeFixes
-from kschedx.advice.problems.corrected import CorrectedProblem
-from kschedx.advice.problems.origin import problem_for_author
-from kschedx.advice.problems.origin_search import OriginSearch
-from kschedx.advice.problems.risk import RiskProblem
+from kschedx.advice.pipeline import FixSearch, KnownFixes, advise
 from kschedx.advice.remedies.corrections.blame import CorrectableChange
 from kschedx.advice.remedies.corrections.change_parts import script_parts
 from kschedx.advice.remedies.corrections.corrected import CorrectionResult
@@ -28,6 +23,11 @@ from kschedx.advice.remedies.corrections.search import corrections_for, may_be_c
 from kschedx.advice.remedies.corrections.wording import blame_rows
 from kschedx.advice.remedies.manifest_steps import manual_fixes_for_origin
 from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.advice.searches.change_fixes import ChangeFixes
+from kschedx.advice.searches.corrected import SearchWithCorrections
+from kschedx.advice.searches.origin import search_for_author
+from kschedx.advice.searches.origin_cache import OriginCache
+from kschedx.advice.searches.risk import ChangeSearch
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.plan import ManifestChange
@@ -70,24 +70,24 @@ def script_fixes(result: ChangeResult, run: SimulatedScript, *, wants_all: bool)
     corrected = _find_corrections(change, correctable[0]) if correctable else CorrectionResult()
     corrected = _with_workarounds(corrected, run)
 
-    problem: AdviceProblem = ManualProblem(())
+    search: FixSearch = KnownFixes(())
     if result.assessment.risks:
-        problem = replace(
-            RiskProblem.of_change(result, wants_all=wants_all),
-            make_origin_problem=_problem_of_origin,
+        search = replace(
+            ChangeSearch.of_change(result, wants_all=wants_all),
+            make_origin_search=_search_for_origin,
         )
-    problem = CorrectedProblem(problem, corrected)
+    search = SearchWithCorrections(search, corrected)
     if all(command.program == "helm" for command in run.commands if command.may_change_cluster):
         # Helm would undo a patch, so the fixes must become arguments of the command.
-        from kschedx.advice.problems.helm_values import HelmProblem
+        from kschedx.advice.searches.helm_values import HelmSearch
 
         worst_issue = correctable[0] if correctable else issues[0]
-        problem = HelmProblem(problem, worst_issue, result, run, corrected)
+        search = HelmSearch(search, worst_issue, result, run, corrected)
 
     leading_workload = result.assessment.leading_risk.workload if result.assessment.risks else None
     writes = (write for end in run.ends for write in end.request.sent_writes)
     return replace(
-        ChangeFixes.of(advise(problem)).with_diffs_of(manifests_in(writes)),
+        ChangeFixes.of(advise(search)).with_diffs_of(manifests_in(writes)),
         blamed=corrected.blamed,
         rows=tuple(blame_rows(corrected.blamed, leading_workload, has_lines=run.has_several_lines)),
     )
@@ -104,9 +104,9 @@ def _find_corrections(change: CorrectableChange, issue: Issue) -> CorrectionResu
     )
 
 
-def _problem_of_origin(origin: RiskOrigin) -> AdviceProblem:
+def _search_for_origin(origin: RiskOrigin) -> FixSearch:
     """Return the problem of the written object that causes a risk."""
-    return problem_for_author(origin, OriginSearch())
+    return search_for_author(origin, OriginCache())
 
 
 def _with_workarounds(corrected: CorrectionResult, run: SimulatedScript) -> CorrectionResult:

@@ -10,10 +10,10 @@ from typing import Final
 
 from kschedx.advice.edits.manual import ManualStep, reading_step
 from kschedx.advice.fix import Fix
-from kschedx.advice.pipeline import ManualProblem, advise
-from kschedx.advice.problems.corrected import CorrectedProblem
+from kschedx.advice.pipeline import KnownFixes, advise
+from kschedx.advice.problem import Problem
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.trials.facts import ProblemFacts
+from kschedx.advice.searches.corrected import SearchWithCorrections
 from kschedx.advice.trials.fix_rule import NO_PLACE
 from kschedx.advice.trials.places import MAX_SHOWN
 from kschedx.advice.trials.review import Review
@@ -28,15 +28,15 @@ _SET_NODES: Final = ManualStep(
 )
 
 
-class AssumedClusterProblem(CorrectedProblem):
+class AssumedClusterSearch(SearchWithCorrections):
     """A problem in the made-up cluster of --no-cluster. The real one may have more nodes."""
 
     lacks_node: bool = False
     """Whether it is known without a search that another node would help."""
 
     @cached_property
-    def facts(self) -> ProblemFacts:
-        return replace(self.inner.facts, is_cluster_assumed=True)
+    def problem(self) -> Problem:
+        return replace(self.inner.problem, is_cluster_assumed=True)
 
     def propose(self, review: Review) -> Iterator[Fix]:
         candidates = list(super().propose(review))
@@ -56,7 +56,7 @@ def fixes_for_unrendered(commands: Sequence[str], known: Sequence[Fix]) -> tuple
     steps = [reading_step(action, command) for command in dict.fromkeys(commands)]
     instructions = tuple(step.instructions for step in steps)
     candidate = Fix.of_manual_step(steps[0]).with_steps(instructions)
-    render_fix = advise(ManualProblem([candidate])).items[0]
+    render_fix = advise(KnownFixes([candidate])).items[0]
     shown = [fix for fix in known if not fix.is_detail]
     details = [fix for fix in known if fix.is_detail]
     if len(shown) >= MAX_SHOWN:

@@ -2,20 +2,20 @@
 
 from kschedx.advice.fix import Fix, FixContext
 from kschedx.advice.fixes import Fixes
-from kschedx.advice.pipeline import AdviceProblem
+from kschedx.advice.pipeline import FixSearch
+from kschedx.advice.problem import Problem
 from kschedx.advice.repetition import Repetition
-from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.base.record import cached_property
 
 
-class WrappedProblem(AdviceProblem):
+class WrappedSearch(FixSearch):
     """A problem that adds to the fixes of `inner`, or delivers them in another way."""
 
-    inner: AdviceProblem
+    inner: FixSearch
 
     @cached_property
-    def facts(self) -> ProblemFacts:
-        return self.inner.facts
+    def problem(self) -> Problem:
+        return self.inner.problem
 
     def with_remarks(self, fixes: Fixes) -> Fixes:
         return self.inner.with_remarks(fixes)

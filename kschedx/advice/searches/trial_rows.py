@@ -12,9 +12,9 @@ from kschedx.advice.edits.availability import SetScalerLimits
 from kschedx.advice.edits.edit import PodEdit, Wording
 from kschedx.advice.fix import Fix
 from kschedx.advice.prices import estimate_restart
+from kschedx.advice.problem import is_in_rollout
 from kschedx.advice.repetition import Repetition
-from kschedx.advice.trials.facts import is_in_rollout
-from kschedx.advice.trials.goal import Goal, SimulatedTrial
+from kschedx.advice.trials.goal import GoalSearch, SimulatedEdits
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.changes.verdicts.risk import Risk, RiskCode
@@ -38,7 +38,7 @@ _RESULT_TEMPLATES: Final = {
 """For each kind of risk, the sentence that says that a fix has removed it."""
 
 
-def result_rows(tried: SimulatedTrial) -> Iterator[Row]:
+def result_rows(tried: SimulatedEdits) -> Iterator[Row]:
     """Yield the rows that say that the risk is gone, and what becomes of the other workloads."""
     goal = tried.goal
     text = _describe_result(tried)
@@ -65,12 +65,12 @@ def result_rows(tried: SimulatedTrial) -> Iterator[Row]:
         )
 
 
-def _describe_result(tried: SimulatedTrial) -> str:
+def _describe_result(tried: SimulatedEdits) -> str:
     """Return what the fix does for the workload at risk, such as "web keeps 2 Ready pods"."""
     goal = tried.goal
     effect = tried.run.result.reader.effect(goal.owner)
     # New limits only stop the autoscaler from undoing the user's scaling. They save no pod.
-    changes_scaler = isinstance(tried.trial.edits[0], SetScalerLimits)
+    changes_scaler = isinstance(tried.proposed.edits[0], SetScalerLimits)
     template = _RESULT_TEMPLATES[RiskCode.UNDONE if changes_scaler else goal.risk.code]
     if goal.cron_job(goal.owner):
         return f"the next Job of {goal.risk.workload} starts"
@@ -82,7 +82,7 @@ def _describe_result(tried: SimulatedTrial) -> str:
 
 
 def added_harm_rows(
-    tried: SimulatedTrial, reported: Sequence[RiskCode] = (), repetition: Repetition | None = None
+    tried: SimulatedEdits, reported: Sequence[RiskCode] = (), repetition: Repetition | None = None
 ) -> Iterator[Row]:
     """Yield rows on the risks that the change has only with the fix.
 
@@ -110,7 +110,7 @@ def added_harm_rows(
         yield Row(Label.HARM, clause, is_detail=index >= _MAX_HARM_ROWS, is_replayed=True)
 
 
-def early_rollout_rows(fix: Fix, tried: SimulatedTrial, wording: Wording) -> Iterator[Row]:
+def early_rollout_rows(fix: Fix, tried: SimulatedEdits, wording: Wording) -> Iterator[Row]:
     """Yield rows on the rollout that a fix starts if it patches a template before the change.
 
     The simulation makes the edits a part of the user's change, and so has only one rollout. The
@@ -136,7 +136,7 @@ def early_rollout_rows(fix: Fix, tried: SimulatedTrial, wording: Wording) -> Ite
     yield from rows
 
 
-def _is_remainder_of_loss(risk: Risk, goal: Goal) -> bool:
+def _is_remainder_of_loss(risk: Risk, goal: GoalSearch) -> bool:
     """Return whether a risk is a temporary outage that remains of a lasting loss of pods.
 
     The workload loses pods without the fix. If the outage is no deeper, the fix adds no harm.

@@ -1,9 +1,9 @@
 """Asks all remedies for fixes for one Pending pod, and simulates what they propose.
 
 A remedy (`advice/remedies`) proposes one kind of fix, such as a lower request or a toleration. All
-that it sees of the trouble is an `Incident`. The incidents here test a proposal by making its edits
-in the cluster in which the pod waits, and simulating how far the workload then gets: the outcome.
-Start reading at `PodIncident.solve`.
+that it sees of the trouble is an `RemedySearch`. The incidents here test a proposal by making its
+edits in the cluster in which the pod waits, and simulating how far the workload then gets: the
+outcome. Start reading at `PodRemedySearch.solve`.
 
 `outcome(())`, with no edits, is what happens if nobody acts. A fix is `complete` if its outcome
 solves the whole problem, and `is_partial` if the outcome shows that it does not.
@@ -21,8 +21,8 @@ from kschedx.advice.remedies.autoscaler.remedy import adapt_to_autoscaler
 from kschedx.advice.remedies.diagnosis_steps.table import proposer_for
 from kschedx.advice.remedies.table import remedies
 from kschedx.advice.trials.fix_rule import DOES_NOT_HELP
-from kschedx.advice.trials.incident import Incident, Proposal, add_to_fixes
 from kschedx.advice.trials.outcomes import OutcomeSimulator
+from kschedx.advice.trials.remedy_search import Proposal, RemedySearch, add_to_fixes
 from kschedx.advice.trials.review import Review
 from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import cached_property, replace
@@ -39,7 +39,7 @@ _MAX_COPIES: Final = 1000
 """The most copies of a new pod that stand in for the pods which were not simulated."""
 
 
-class PodIncident(Incident):
+class PodRemedySearch(RemedySearch):
     """A pod that waits in the cluster now, for `kschedx why` and `kschedx preempt`."""
 
     def __init__(
@@ -125,11 +125,11 @@ class PodIncident(Incident):
 
     def _simulate_proposal(self, proposal: Edits | ProposedEdits) -> Fix | None:
         """Return a candidate with the edits and their outcome; None if not worth a simulation."""
-        trial = proposal if isinstance(proposal, ProposedEdits) else ProposedEdits(proposal)
-        candidate = Fix(trial.edits)
-        if not trial.edits or self.outcomes is None or self.waiting_is_enough:
+        proposed = proposal if isinstance(proposal, ProposedEdits) else ProposedEdits(proposal)
+        candidate = Fix(proposed.edits)
+        if not proposed.edits or self.outcomes is None or self.waiting_is_enough:
             return None
-        if not are_supported(trial.edits, self.cluster.snapshot):
+        if not are_supported(proposed.edits, self.cluster.snapshot):
             return None
         if any(fix.solves_problem and fix.codes == candidate.codes for fix in self.fixes):
             return None  # a fix with the same kinds of edits works already
@@ -137,7 +137,7 @@ class PodIncident(Incident):
             return None
 
         self.review.replays += 1
-        if trial.is_exact:  # the remedy has already made the amounts as small as they should be
+        if proposed.is_exact:  # the remedy has already made the amounts as small as they should be
             candidate = self.tested(candidate)
         else:
             candidate = self.outcomes.with_least_amounts(candidate, self.pod)
@@ -164,7 +164,7 @@ class PodIncident(Incident):
             add_to_fixes(adapted, self.fixes)
 
 
-class NewPodIncident(PodIncident):
+class NewPodRemedySearch(PodRemedySearch):
     """A new pod of the manifests that `kschedx check` has applied in a simulation."""
 
     is_foreseen = True

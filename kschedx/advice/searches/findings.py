@@ -1,7 +1,7 @@
 """Chooses how to search for the fixes for each kind of finding in applied manifests.
 
 When kschedx simulates an apply, as in `kschedx check`, each finding has facts of its own type, such
-as `PodsWithoutNode`. `PROBLEM_BUILDERS` maps that type to a function that builds the problem: the
+as `PodsWithoutNode`. `SEARCH_BUILDERS` maps that type to a function that builds the problem: the
 object that proposes and simulates fixes for `advise` (`advice/pipeline.py`). Such a function
 returns None if there is nothing to search. A `Target` is a workload or pod in the manifests.
 """
@@ -15,19 +15,19 @@ from kschedx.advice.edits.edit import Edit
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.placement import DropNodeName
 from kschedx.advice.fix import Fix
-from kschedx.advice.pipeline import AdviceProblem, ManualProblem
-from kschedx.advice.problems.change_incident import has_remedies
-from kschedx.advice.problems.new_pod import (
-    NewPodProblem,
+from kschedx.advice.pipeline import FixSearch, KnownFixes
+from kschedx.advice.remedies.provide_keys import step_for_key_in_change, steps_for_missing_keys
+from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.advice.searches.change_remedies import has_remedies
+from kschedx.advice.searches.new_pod import (
+    NewPodSearch,
     without_commands_on_pod,
     wording_for_target,
 )
-from kschedx.advice.problems.origin_search import OriginSearch
-from kschedx.advice.problems.risk import RiskProblem
-from kschedx.advice.problems.solver import SolverProblem
-from kschedx.advice.remedies.provide_keys import step_for_key_in_change, steps_for_missing_keys
-from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.trials.goal import Goal
+from kschedx.advice.searches.origin_cache import OriginCache
+from kschedx.advice.searches.risk import ChangeSearch
+from kschedx.advice.searches.solver import SolverSearch
+from kschedx.advice.trials.goal import GoalSearch
 from kschedx.advice.wording.fixes import wording_for
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply, reporting_workload_of
@@ -54,20 +54,20 @@ from kschedx.replay.simulate.rollout import Rollout
 from kschedx.replay.simulate.scenario import PlainChange
 
 
-def _problem_of_rollout(facts: AssessedRollout, _: OriginSearch) -> AdviceProblem | None:
+def _search_for_rollout(facts: AssessedRollout, _: OriginCache) -> FixSearch | None:
     """Return the problem of a rollout that the manifests start; None if it has no risk."""
     result = facts.rollout.result
     if not result.assessment.risks:
         return None
-    problem = RiskProblem.of_change(result, wants_all=False)
-    risk = facts.risk or problem.risk
+    search = ChangeSearch.of_change(result, wants_all=False)
+    risk = facts.risk or search.risk
     options = replace(result.options, before=result.before)
     # The goals of the finding's own workload come first.
-    goals = sorted(problem.goals, key=lambda goal: goal.risk.workload != risk.workload)
-    return replace(problem, risk=risk, goals=[replace(goal, options=options) for goal in goals])
+    goals = sorted(search.goals, key=lambda goal: goal.risk.workload != risk.workload)
+    return replace(search, risk=risk, goals=[replace(goal, options=options) for goal in goals])
 
 
-def _problem_of_harm(facts: HarmByApply, _: OriginSearch) -> AdviceProblem | None:
+def _search_for_harm(facts: HarmByApply, _: OriginCache) -> FixSearch | None:
     """Return the problem of the worst harm that the new pods and objects do to a workload.
 
     Return None if no remedy deals with that kind of risk.
@@ -78,13 +78,13 @@ def _problem_of_harm(facts: HarmByApply, _: OriginSearch) -> AdviceProblem | Non
         return None
     change = replace(applied.scenario.change(), subjects=frozenset(facts.changed))
     simulated = PlainChange(applied.control_plane, applied.with_non_workloads, change).simulate()
-    goal = Goal(
+    goal = GoalSearch(
         risks[0], simulated, AssessmentOptions(before=applied.before), risks, wants_all=False
     )
-    return RiskProblem.of_goal(goal)
+    return ChangeSearch.of_goal(goal)
 
 
-def _problem_of_pending_pods(facts: PodsWithoutNode, search: OriginSearch) -> AdviceProblem:
+def _search_for_pending_pods(facts: PodsWithoutNode, cache: OriginCache) -> FixSearch:
     """Return the problem of new pods that get no node."""
     target = facts.pending.target
     # `not_created` counts the workload's pods that do not exist yet, and will need a node too.
@@ -95,32 +95,32 @@ def _problem_of_pending_pods(facts: PodsWithoutNode, search: OriginSearch) -> Ad
             result="no pod is left without a node",
             remedy=RemedyKind.FEWER_REPLICAS,
         )
-        return ManualProblem([step])
-    if target.change == SCALED and (problem := _problem_of_stuck_rollout(facts.applied, target)):
-        return problem
-    return NewPodProblem(facts, search.outcomes(facts.applied))
+        return KnownFixes([step])
+    if target.change == SCALED and (search := _search_for_stuck_rollout(facts.applied, target)):
+        return search
+    return NewPodSearch(facts, cache.outcomes(facts.applied))
 
 
-def _problem_of_missing_key(facts: MissingKey, search: OriginSearch) -> AdviceProblem | None:
+def _search_for_missing_key(facts: MissingKey, cache: OriginCache) -> FixSearch | None:
     """Return the problem of new pods that need a ConfigMap, a Secret or a key that is missing.
 
     For a workload that rolls out, the fixes are simulated. Otherwise they are manual steps.
     """
-    target = search.applied.targets_by_name.get(facts.workload) if search.applied else None
-    if not (search.applied and target and target.rollable):
+    target = cache.applied.targets_by_name.get(facts.workload) if cache.applied else None
+    if not (cache.applied and target and target.rollable):
         namespace = facts.workload.namespace
         if facts.keys is not None:
-            return ManualProblem(list(steps_for_missing_keys(facts.keys, namespace)))
+            return KnownFixes(list(steps_for_missing_keys(facts.keys, namespace)))
         if facts.left_out is not None:
-            return ManualProblem([step_for_key_in_change(facts.left_out, namespace)])
+            return KnownFixes([step_for_key_in_change(facts.left_out, namespace)])
         return None  # the object's keys were not read, so there are none to compare
     # A template may be marked as a draft, whose keys a CI pipeline may still provide. Its pods
     # would start in a simulation, so the mark is cleared.
     workload = target.rollable.with_template_annotation(DRAFT_ANNOTATION, "")
-    return _problem_of_stuck_rollout(search.applied, replace(target, item=workload))
+    return _search_for_stuck_rollout(cache.applied, replace(target, item=workload))
 
 
-def _problem_of_stuck_rollout(applied: SimulatedApply, target: Target) -> AdviceProblem | None:
+def _search_for_stuck_rollout(applied: SimulatedApply, target: Target) -> FixSearch | None:
     """Simulate the target's rollout, and return its problem; None unless it gets stuck."""
     if target.rollable is None:
         return None
@@ -131,11 +131,11 @@ def _problem_of_stuck_rollout(applied: SimulatedApply, target: Target) -> Advice
     simulated = rollout.simulate()
     if simulated.succeeds:
         return None
-    goal = Goal.of_rollout(StuckRollout(simulated))
-    return RiskProblem.of_goal(replace(goal, wants_all=False))
+    goal = GoalSearch.of_rollout(StuckRollout(simulated))
+    return ChangeSearch.of_goal(replace(goal, wants_all=False))
 
 
-def _problem_of_node_name(facts: WrongNodeName, search: OriginSearch) -> AdviceProblem | None:
+def _search_for_node_name(facts: WrongNodeName, cache: OriginCache) -> FixSearch | None:
     """Return the problem of a pod whose spec.nodeName keeps it from starting.
 
     The fixes correct a misspelled name or remove the field, if the workload then starts.
@@ -143,7 +143,7 @@ def _problem_of_node_name(facts: WrongNodeName, search: OriginSearch) -> AdviceP
     from kschedx.diagnosis.explain.diagnoses.nodes.near_labels import likely_intended_node
 
     live = facts.live
-    outcomes = search.outcomes(facts.applied)
+    outcomes = cache.outcomes(facts.applied)
     pod = live.pod
     cluster = outcomes.cluster
     intended_name = ""
@@ -165,10 +165,10 @@ def _problem_of_node_name(facts: WrongNodeName, search: OriginSearch) -> AdviceP
         if candidate.solves_problem:
             steps = steps_for_edits(candidate.edits, pod, cluster)
             fixes.append(without_commands_on_pod(candidate.with_steps(steps), pod))
-    return SolverProblem(lambda _: fixes, wording_for(pod, cluster, new=True))
+    return SolverSearch(lambda _: fixes, wording_for(pod, cluster, new=True))
 
 
-def _problem_of_refused_pods(facts: PodsNotCreated, _: OriginSearch) -> AdviceProblem | None:
+def _search_for_refused_pods(facts: PodsNotCreated, _: OriginCache) -> FixSearch | None:
     """Return the problem of a workload whose pods the API server refuses, as for a full quota."""
     from kschedx.advice.remedies.refusal_search import RefusalSolver
 
@@ -183,26 +183,22 @@ def _problem_of_refused_pods(facts: PodsNotCreated, _: OriginSearch) -> AdvicePr
         for item in created:
             snapshot = snapshot.without_object(type(item), key_of(item))
     solver = RefusalSolver(target.workload, snapshot, applied.control_plane, None, owner)
-    return SolverProblem(
-        solver.solve, wording_for_target(solver.wording(new=True), target, applied)
-    )
+    return SolverSearch(solver.solve, wording_for_target(solver.wording(new=True), target, applied))
 
 
-def _problem_of_queued_job(facts: JobNotAdmitted, _: OriginSearch) -> AdviceProblem | None:
-    from kschedx.advice.problems.admission import AdmissionProblem
+def _search_for_queued_job(facts: JobNotAdmitted, _: OriginCache) -> FixSearch | None:
+    from kschedx.advice.searches.admission import AdmissionSearch
 
-    return AdmissionProblem(facts.evidence, facts.diagnosis)
+    return AdmissionSearch(facts.evidence, facts.diagnosis)
 
 
-PROBLEM_BUILDERS: Final[
-    Mapping[type[RiskFacts], Callable[[Any, OriginSearch], AdviceProblem | None]]
-] = {
-    AssessedRollout: _problem_of_rollout,
-    HarmByApply: _problem_of_harm,
-    PodsWithoutNode: _problem_of_pending_pods,
-    MissingKey: _problem_of_missing_key,
-    WrongNodeName: _problem_of_node_name,
-    PodsNotCreated: _problem_of_refused_pods,
-    JobNotAdmitted: _problem_of_queued_job,
+SEARCH_BUILDERS: Final[Mapping[type[RiskFacts], Callable[[Any, OriginCache], FixSearch | None]]] = {
+    AssessedRollout: _search_for_rollout,
+    HarmByApply: _search_for_harm,
+    PodsWithoutNode: _search_for_pending_pods,
+    MissingKey: _search_for_missing_key,
+    WrongNodeName: _search_for_node_name,
+    PodsNotCreated: _search_for_refused_pods,
+    JobNotAdmitted: _search_for_queued_job,
 }
 """For each type of facts about a finding, the function that builds its problem."""

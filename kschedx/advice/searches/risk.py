@@ -1,9 +1,10 @@
 """Finds and describes the fixes for the worst risk of a planned change.
 
 The change is a rollout, a drain, a failure of nodes, a script or manifests. A risk is something bad
-that its simulation has shown, such as "the rollout of web gets stuck". A `Goal` stands for removing
-one risk: it simulates the change again with proposed edits. `advise` (`advice/pipeline.py`) calls
-the methods of `RiskProblem`, beginning with `propose`, which returns candidates (possible fixes).
+that its simulation has shown, such as "the rollout of web gets stuck". A `GoalSearch` stands for
+removing one risk: it simulates the change again with proposed edits. `advise`
+(`advice/pipeline.py`) calls the methods of `ChangeSearch`, beginning with `propose`, which returns
+candidates (possible fixes).
 
 `goal.rollout` and `goal.drain` are None unless the risk is that a rollout or a drain gets stuck. A
 risk's `origin` is the written object that causes it, if any. The `subjects` of a simulated world
@@ -20,11 +21,8 @@ from kschedx.advice.edits.moves import replicas
 from kschedx.advice.edits.rollback import CorrectChange
 from kschedx.advice.fix import Fix, Relation
 from kschedx.advice.fixes import Fixes
-from kschedx.advice.pipeline import AdviceProblem, ManualProblem, advise
-from kschedx.advice.problems.change_fixes import ChangeFixes
-from kschedx.advice.problems.change_incident import has_remedies, solve_goal
-from kschedx.advice.problems.same_cause import merge_goals_by_cause
-from kschedx.advice.problems.with_change import WithChange
+from kschedx.advice.pipeline import FixSearch, KnownFixes, advise
+from kschedx.advice.problem import Problem
 from kschedx.advice.remedies.drains.manual import last_resort_fixes
 from kschedx.advice.remedies.drains.remedy import advice_for_drain
 from kschedx.advice.remedies.manifest_steps import manual_fixes_for_origin
@@ -37,8 +35,11 @@ from kschedx.advice.remedies.rollout_steps import (
     rollback_for_stuck_rollout,
     steps_to_continue_rollout,
 )
-from kschedx.advice.trials.facts import ProblemFacts
-from kschedx.advice.trials.goal import Goal
+from kschedx.advice.searches.change_fixes import ChangeFixes
+from kschedx.advice.searches.change_remedies import has_remedies, solve_goal
+from kschedx.advice.searches.same_cause import merge_goals_by_cause
+from kschedx.advice.searches.with_change import WithChange
+from kschedx.advice.trials.goal import GoalSearch
 from kschedx.advice.trials.in_cluster import InCluster
 from kschedx.advice.trials.places import MAX_SHOWN
 from kschedx.advice.trials.review import Review
@@ -65,23 +66,23 @@ _MAX_GOALS: Final = 8
 """If the worst risk has no fix, this many risks are tried in all."""
 
 
-class RiskProblem(AdviceProblem):
+class ChangeSearch(FixSearch):
     """The problem of removing one risk. If no edit does, the next risks are tried."""
 
     risk: Risk
     """The risk that the answer is about."""
-    goals: Sequence[Goal]
+    goals: Sequence[GoalSearch]
     """The goals to try, in order."""
     result: ChangeResult | None = None
     """The assessment of the whole change; None if only a part of it was simulated."""
-    make_origin_problem: Callable[[RiskOrigin], AdviceProblem] = lambda origin: ManualProblem(
+    make_origin_search: Callable[[RiskOrigin], FixSearch] = lambda origin: KnownFixes(
         manual_fixes_for_origin(origin)
     )
     """The function that builds the problem of the risk's origin: the object that causes it.
 
     That problem is asked for candidates if the remedies find no fix.
     """
-    _searched_goals: list[Goal] = field(default_factory=list)
+    _searched_goals: list[GoalSearch] = field(default_factory=list)
     """The goals that have been searched; only the one that gave the fixes, once there is one."""
 
     @classmethod
@@ -98,7 +99,7 @@ class RiskProblem(AdviceProblem):
         return cls(risk, list(goals), result)
 
     @classmethod
-    def of_goal(cls, goal: Goal) -> Self:
+    def of_goal(cls, goal: GoalSearch) -> Self:
         return cls(goal.risk, [goal])
 
     @property
@@ -106,10 +107,10 @@ class RiskProblem(AdviceProblem):
         return self.goals[0].shown_fix_count if self.goals else MAX_SHOWN
 
     @cached_property
-    def facts(self) -> ProblemFacts:
+    def problem(self) -> Problem:
         if not self.goals:
-            return ProblemFacts(is_refusal=self.risk.code is RiskCode.REFUSED)
-        return _facts_of(self.goals[0])
+            return Problem(is_refusal=self.risk.code is RiskCode.REFUSED)
+        return _problem_of(self.goals[0])
 
     def propose(self, review: Review) -> list[Fix]:
         """Search the goals in order, until one has a harmless fix.
@@ -121,7 +122,7 @@ class RiskProblem(AdviceProblem):
         # The block ends early if it uses up its allowance of work.
         with Allowance(SearchKind.FIXES):
             for goal in islice(merge_goals_by_cause(self.goals), _MAX_GOALS):
-                review.problem = replace(_facts_of(goal), workload=goal.workload_after())
+                review.problem = replace(_problem_of(goal), workload=goal.workload_after())
                 candidates = self._candidates_for_goal(goal, review)
                 if all(fix.harm for fix in candidates):
                     fallbacks = fallbacks or candidates  # they become "Do not ..." warnings
@@ -137,7 +138,7 @@ class RiskProblem(AdviceProblem):
                     break
         return [*self._fallback_candidates(review), *fallbacks]
 
-    def _candidates_for_goal(self, goal: Goal, review: Review) -> list[Fix]:
+    def _candidates_for_goal(self, goal: GoalSearch, review: Review) -> list[Fix]:
         """Return what the search finds for one goal, with the steps that are not simulated."""
         self._searched_goals.append(goal)
         solved = solve_goal(goal, review)
@@ -170,10 +171,10 @@ class RiskProblem(AdviceProblem):
         yield from advice_for_failure(self.risk, result.worst)
         # An origin that is a claim is left out: its steps are about editing the claim's manifest.
         if self.risk.origin and self.risk.origin.object.kind != PersistentVolumeClaim.kind_name:
-            problem = self.make_origin_problem(self.risk.origin)
-            if problem.facts.pod is not None:
-                review.problem = problem.facts
-            yield from problem.propose(review)
+            search = self.make_origin_search(self.risk.origin)
+            if search.problem.pod is not None:
+                review.problem = search.problem
+            yield from search.propose(review)
 
     def with_remarks(self, fixes: Fixes) -> ChangeFixes:
         """Add what the trials have shown about a rollout or a drain that is stuck."""
@@ -199,15 +200,15 @@ class RiskProblem(AdviceProblem):
         )
 
 
-def _in_context(fix: Fix, goal: Goal) -> Fix:
+def _in_context(fix: Fix, goal: GoalSearch) -> Fix:
     """Return a simulated fix with its price, in the context of its simulation with the change."""
     if not fix.is_simulated or isinstance(fix.context, InCluster):
         return fix  # it was simulated in another way, as a rollback is
-    latest_by_edits = {tried.trial.edits: tried for tried in goal.simulated_trials.values()}
-    return WithChange(latest_by_edits[fix.edits], _facts_of(goal)).priced(fix)
+    latest_by_edits = {tried.proposed.edits: tried for tried in goal.simulations.values()}
+    return WithChange(latest_by_edits[fix.edits], _problem_of(goal)).priced(fix)
 
 
-def _as_warning(fix: Fix, goal: Goal) -> Fix:
+def _as_warning(fix: Fix, goal: GoalSearch) -> Fix:
     """Return a harmful fix with a context that describes it."""
     # For a rollout, names omit the pod's namespace. Otherwise they are written in full.
     wording = wording_for(goal.pod(), goal.cluster, None if goal.rollout else "")
@@ -219,19 +220,19 @@ def _has_plain_edits(fix: Fix) -> bool:
     return not isinstance(fix.edits[0], CorrectChange | ManualStep)
 
 
-def _facts_of(goal: Goal) -> ProblemFacts:
+def _problem_of(goal: GoalSearch) -> Problem:
     """Return what the rules for fixes need to know about the goal's problem.
 
     These are the facts that `kschedx why` would have, once the problem has really happened.
     """
     evidence = goal.investigation.evidence if goal.investigation else None
     if goal.drain is not None:
-        return ProblemFacts(
+        return Problem(
             cluster=goal.cluster, pod=evidence.pod if evidence else None, can_be_repeated=True
         )
     stuck = goal.rollout
     stored = goal.workload_before()
-    facts = ProblemFacts(
+    problem = Problem(
         cluster=goal.cluster,
         can_be_repeated=True,
         template_before_change=stored.template if stored else None,
@@ -245,10 +246,10 @@ def _facts_of(goal: Goal) -> ProblemFacts:
         # rules about a pod's priority from dropping that fix.
         is_victim = bool(preemptors_of(goal.owner, goal.run.world))
         pod = evidence.pod if evidence and not is_victim else None
-        return replace(facts, pod=pod, evidence=evidence)
+        return replace(problem, pod=pod, evidence=evidence)
     pending = stuck.worst.stuck_pod
     return replace(
-        facts,
+        problem,
         pod=pending.pod if pending else stuck.pod,
         evidence=stuck.pending_investigation.evidence if stuck.pending_investigation else None,
         culprit=_culprit_of(stuck),
@@ -273,11 +274,11 @@ def _culprit_of(stuck: StuckRollout) -> Culprit | None:
 def first_fix(result: ChangeResult, risk: Risk) -> Fix | None:
     """Return the best fix for one risk of a change; None if there is none."""
     goals = (goal for goal in goals_of(result, wants_all=False) if goal.risk.key == risk.key)
-    problem = RiskProblem(risk, [replace(goal, shown_fix_count=1) for goal in goals], result)
-    return next(iter(advise(problem).items), None)
+    search = ChangeSearch(risk, [replace(goal, shown_fix_count=1) for goal in goals], result)
+    return next(iter(advise(search).items), None)
 
 
-def goals_of(result: ChangeResult, *, wants_all: bool) -> Iterator[Goal]:
+def goals_of(result: ChangeResult, *, wants_all: bool) -> Iterator[GoalSearch]:
     """Yield a goal for each risk of the change that a remedy may remove.
 
     If a drain or a rollout gets stuck, only those get goals. There are none if the change is
@@ -287,7 +288,11 @@ def goals_of(result: ChangeResult, *, wants_all: bool) -> Iterator[Goal]:
     drain = result.drain
     other_orders = [run.world.choices for run in result.runs[1:MAX_RUNS] if run is not result.worst]
     make_goal = partial(
-        Goal, options=result.options, known_risks=risks, orders=other_orders, wants_all=wants_all
+        GoalSearch,
+        options=result.options,
+        known_risks=risks,
+        orders=other_orders,
+        wants_all=wants_all,
     )
     adds_too_many_pods = any(
         effect.is_subject and effect.wanted - effect.before > MAX_PODS_PER_CONTROLLER
@@ -324,7 +329,7 @@ def goals_of(result: ChangeResult, *, wants_all: bool) -> Iterator[Goal]:
             yield make_goal(risk, run, result=result if has_restarts else None)
 
 
-def _addresses_risk(goal: Goal, worst: Risk) -> bool:
+def _addresses_risk(goal: GoalSearch, worst: Risk) -> bool:
     """Return whether the fixes for a goal address `worst`, the risk that the answer is about."""
     if worst.code is RiskCode.DATA_LOSS:
         return False  # whatever lets the pods start afterwards, the data is gone

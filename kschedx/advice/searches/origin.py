@@ -15,15 +15,15 @@ from kschedx.advice.edits.deletions import RecreatePods
 from kschedx.advice.edits.manual import APPLY_MANIFESTS_STEP
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import Fixes
-from kschedx.advice.pipeline import AdviceProblem, ManualProblem, advise
-from kschedx.advice.problems.check_input import AssumedClusterProblem
-from kschedx.advice.problems.corrected import CorrectedProblem
-from kschedx.advice.problems.origin_search import OriginSearch
-from kschedx.advice.problems.wrappers import WrappedContext, WrappedProblem
+from kschedx.advice.pipeline import FixSearch, KnownFixes, advise
 from kschedx.advice.remedies.corrections.refused_fields import (
     fix_for_refused_field,
     with_keep_old_value,
 )
+from kschedx.advice.searches.check_input import AssumedClusterSearch
+from kschedx.advice.searches.corrected import SearchWithCorrections
+from kschedx.advice.searches.origin_cache import OriginCache
+from kschedx.advice.searches.wrappers import WrappedContext, WrappedSearch
 from kschedx.advice.trials.review import Review
 from kschedx.base.record import replace
 from kschedx.changes.detection.facts import BudgetNeverAllows, MistypedValue, RefusedChange
@@ -42,7 +42,7 @@ _ONE_EVICTION: Final = (("maxUnavailable", 1), ("minAvailable", None))
 
 def fixes_for_origin(
     origin: RiskOrigin,
-    search: OriginSearch | None = None,
+    cache: OriginCache | None = None,
     corrected: CorrectionResult | None = None,
     *,
     is_cluster_assumed: bool = False,
@@ -54,34 +54,34 @@ def fixes_for_origin(
     that were found for a mistake in the manifests. `is_cluster_assumed` is true for `check
     --no-cluster`, and `lacks_node` if it is known that one more assumed node would help.
     """
-    problem = problem_for_author(
-        origin, search, corrected, is_cluster_assumed=is_cluster_assumed, lacks_node=lacks_node
+    search = search_for_author(
+        origin, cache, corrected, is_cluster_assumed=is_cluster_assumed, lacks_node=lacks_node
     )
-    fixes = advise(problem).with_diffs_of(search.manifests if search else {})
-    if search and (applied := search.applied):
+    fixes = advise(search).with_diffs_of(cache.manifests if cache else {})
+    if cache and (applied := cache.applied):
         items = (_with_present_ready_count(fix, origin.object, applied) for fix in fixes.items)
         fixes = replace(fixes, items=tuple(items))
     return fixes
 
 
-def problem_for_author(
+def search_for_author(
     origin: RiskOrigin,
-    search: OriginSearch | None = None,
+    cache: OriginCache | None = None,
     corrected: CorrectionResult | None = None,
     *,
     is_cluster_assumed: bool = False,
     lacks_node: bool = False,
-) -> AdviceProblem:
+) -> FixSearch:
     """Return the problem that `fixes_for_origin` solves. The parameters are the same."""
-    problem = _problem_of(origin, search)
-    if not isinstance(problem, ManualProblem):
-        problem = _ProblemOfAuthor(problem)
+    search = _search_for(origin, cache)
+    if not isinstance(search, KnownFixes):
+        search = _SearchForAuthor(search)
     if is_cluster_assumed:
-        return AssumedClusterProblem(problem, corrected, lacks_node=lacks_node)
-    return CorrectedProblem(problem, corrected)
+        return AssumedClusterSearch(search, corrected, lacks_node=lacks_node)
+    return SearchWithCorrections(search, corrected)
 
 
-class _ProblemOfAuthor(WrappedProblem):
+class _SearchForAuthor(WrappedSearch):
     """A problem whose fixes are made in manifests."""
 
     def propose(self, review: Review) -> Iterator[Fix]:
@@ -96,7 +96,7 @@ class _InManifests(WrappedContext):
         return _apply_before_deletion(self.inner.deliver(fix).for_manifests())
 
 
-def _problem_of(origin: RiskOrigin, search: OriginSearch | None) -> AdviceProblem:
+def _search_for(origin: RiskOrigin, cache: OriginCache | None) -> FixSearch:
     """Return the problem for the origin's type of facts: with known steps, or with a search."""
     from kschedx.advice.remedies.manifest_steps import (
         MANUAL_FIXES_BY_FACTS,
@@ -105,26 +105,26 @@ def _problem_of(origin: RiskOrigin, search: OriginSearch | None) -> AdviceProble
 
     facts = origin.facts
     if isinstance(facts, RefusedChange):
-        fix = _fix_for_refused_field(facts, origin.object, search)
-        tested = fix and _tested(fix, origin, search)
-        return ManualProblem(with_keep_old_value(facts.refused, tested))
-    if facts is None or search is None or type(facts) in MANUAL_FIXES_BY_FACTS:
+        fix = _fix_for_refused_field(facts, origin.object, cache)
+        tested = fix and _tested(fix, origin, cache)
+        return KnownFixes(with_keep_old_value(facts.refused, tested))
+    if facts is None or cache is None or type(facts) in MANUAL_FIXES_BY_FACTS:
         fixes = manual_fixes_for_origin(origin)
-        return ManualProblem([_tested(fix, origin, search) for fix in fixes])
-    from kschedx.advice.problems.findings import (
-        PROBLEM_BUILDERS,  # slow to import, and rarely needed
+        return KnownFixes([_tested(fix, origin, cache) for fix in fixes])
+    from kschedx.advice.searches.findings import (
+        SEARCH_BUILDERS,  # slow to import, and rarely needed
     )
 
-    return PROBLEM_BUILDERS[type(facts)](facts, search) or ManualProblem(())
+    return SEARCH_BUILDERS[type(facts)](facts, cache) or KnownFixes(())
 
 
-def _tested(fix: Fix, origin: RiskOrigin, search: OriginSearch | None) -> Fix:
+def _tested(fix: Fix, origin: RiskOrigin, cache: OriginCache | None) -> Fix:
     """Return a known fix as a simulated one, if applying the manifests with it shows its result."""
-    if fix.is_simulated or search is None or search.applied is None:
+    if fix.is_simulated or cache is None or cache.applied is None:
         return fix
-    from kschedx.advice.problems.reapplied import tested_by_reapplying
+    from kschedx.advice.searches.reapplied import tested_by_reapplying
 
-    return tested_by_reapplying(fix, origin, search.applied)
+    return tested_by_reapplying(fix, origin, cache.applied)
 
 
 def _apply_before_deletion(fix: Fix) -> Fix:
@@ -140,7 +140,7 @@ def _apply_before_deletion(fix: Fix) -> Fix:
 
 
 def corrected_values(
-    origin: RiskOrigin, search: OriginSearch | None
+    origin: RiskOrigin, cache: OriginCache | None
 ) -> tuple[tuple[str, str | int | None], ...]:
     """Return the (key, value) pairs to write into the manifest, if a manual fix is that simple.
 
@@ -155,17 +155,17 @@ def corrected_values(
         # With a single pod, allowing an eviction means downtime, so that is no simple correction.
         return _ONE_EVICTION if is_budget_at_fault and facts.pods > 1 else ()
     if isinstance(facts, RefusedChange) and facts.refused.remedy:
-        fix = _fix_for_refused_field(facts, origin.object, search)
+        fix = _fix_for_refused_field(facts, origin.object, cache)
         if fix and not (fix.is_simulated or fix.commands):
             return facts.refused.remedy.values
     return ()
 
 
 def _fix_for_refused_field(
-    facts: RefusedChange, name: ObjectName, search: OriginSearch | None
+    facts: RefusedChange, name: ObjectName, cache: OriginCache | None
 ) -> Fix | None:
     """Return the fix for a refused field: a simulated workaround, or else a manual step, if any."""
-    return fix_for_refused_field(facts.refused, search.workarounds.get(name) if search else None)
+    return fix_for_refused_field(facts.refused, cache.workarounds.get(name) if cache else None)
 
 
 def _with_present_ready_count(fix: Fix, name: ObjectName, applied: SimulatedApply) -> Fix:

@@ -21,7 +21,6 @@ from kschedx.advice.edits.edit import Edits, Step, apply_all
 from kschedx.advice.edits.rollback import REVISION_PLACEHOLDER, CorrectChange, KeepObject, TakeBack
 from kschedx.advice.fix import Fix
 from kschedx.advice.order import sort_candidates
-from kschedx.advice.problems.wrappers import WrappedContext, WrappedProblem
 from kschedx.advice.remedies.corrections.at_fault import FaultLocation
 from kschedx.advice.remedies.corrections.blame import is_issue_gone
 from kschedx.advice.remedies.corrections.change_parts import is_safe_to_show, path_from_steps
@@ -33,6 +32,7 @@ from kschedx.advice.remedies.corrections.wording import (
     rollout_outcome,
     with_result_rows,
 )
+from kschedx.advice.searches.wrappers import WrappedContext, WrappedSearch
 from kschedx.advice.trials.places import MAX_SHOWN
 from kschedx.advice.trials.review import Review
 from kschedx.base.credentials import without_credentials
@@ -74,7 +74,7 @@ _UNINTENDED_RISKS: Final = (RiskCode.REFUSED, RiskCode.DATA_LOSS, RiskCode.EMPTY
 """The risks that no author intends, so that a changed value behind them is a mistake."""
 
 
-class HelmProblem(WrappedProblem):
+class HelmSearch(WrappedSearch):
     """A wrapper of the problem `inner` that gives its fixes as arguments of the Helm command."""
 
     issue: Issue

@@ -20,10 +20,10 @@ from kschedx.advice.edits.edit import (
     apply_to_workload,
 )
 from kschedx.advice.fix import Fix
-from kschedx.advice.pipeline import AdviceProblem
+from kschedx.advice.pipeline import FixSearch
 from kschedx.advice.prices import with_price
-from kschedx.advice.problems.pod_incident import NewPodIncident
-from kschedx.advice.trials.facts import ProblemFacts
+from kschedx.advice.problem import Problem
+from kschedx.advice.searches.pod_remedies import NewPodRemedySearch
 from kschedx.advice.trials.in_cluster import InCluster
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.review import Review
@@ -51,7 +51,7 @@ from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.scenario import PlainChange
 
 
-class NewPodProblem(AdviceProblem):
+class NewPodSearch(FixSearch):
     """A pod that is Pending in the simulated cluster, after all manifests have been applied."""
 
     finding: PodsWithoutNode
@@ -64,10 +64,10 @@ class NewPodProblem(AdviceProblem):
         return self.finding.pending.target
 
     @cached_property
-    def facts(self) -> ProblemFacts:
+    def problem(self) -> Problem:
         evidence = self.finding.pending.first_pod.evidence
         stored = _workload_in_cluster(self._target, self.finding.applied)
-        return ProblemFacts(
+        return Problem(
             cluster=evidence.cluster,
             pod=evidence.pod,
             evidence=evidence,
@@ -87,11 +87,11 @@ class NewPodProblem(AdviceProblem):
         # Leads (findings on which component is at fault) rest on events and ages, which a
         # simulated pod does not have.
         investigation = Investigation(pod.evidence, pod.diagnosis, needs=(), leads=())
-        incident = NewPodIncident(investigation, pod.scheduler, self.outcomes, review)
-        incident.workload = self._target.workload
-        incident.more_pods = self.finding.not_created
+        search = NewPodRemedySearch(investigation, pod.scheduler, self.outcomes, review)
+        search.workload = self._target.workload
+        search.more_pods = self.finding.not_created
         context = _ForNewPod(self._wording)
-        fixes = (replace(fix, context=context) for fix in incident.solve())
+        fixes = (replace(fix, context=context) for fix in search.solve())
         return list(map(self._extend_to_other_workloads, fixes))
 
     def _extend_to_other_workloads(self, candidate: Fix) -> Fix:

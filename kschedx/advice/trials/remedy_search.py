@@ -1,4 +1,4 @@
-"""`Incident`: a workload whose pods do not run, in the cluster now or after the user's change.
+"""`RemedySearch`: a workload whose pods do not run, in the cluster now or after the user's change.
 
 A remedy is the code that proposes one kind of fix, such as a lower request. It gets an incident,
 and yields edits: single changes to the pod or the cluster. The incident is all that a remedy sees,
@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from kschedx.advice.edits.edit import Edit, Edits
 from kschedx.advice.fix import Fix
-from kschedx.advice.trials.facts import ProblemFacts
+from kschedx.advice.problem import Problem
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.review import Review
 from kschedx.advice.trials.search import ProposedEdits
@@ -34,7 +34,7 @@ Proposal = Edits | ProposedEdits | Fix
 """What a remedy yields: edits to simulate, or a candidate fix that it has tested itself."""
 
 
-class Incident(ABC):
+class RemedySearch(ABC):
     """One workload in trouble, with the fixes that have been found for it so far."""
 
     review: Review
@@ -64,7 +64,7 @@ class Incident(ABC):
     """Whether all pods get nodes if nobody acts, without an eviction."""
 
     @property
-    def facts(self) -> ProblemFacts:
+    def problem(self) -> Problem:
         return self.review.problem
 
     @property

@@ -6,7 +6,7 @@ the change anyway.
 """
 
 from kschedx.advice.fix import Fix
-from kschedx.advice.pipeline import ManualProblem, advise
+from kschedx.advice.pipeline import KnownFixes, advise
 from kschedx.advice.remedies.corrections.refused_fields import (
     fix_for_refused_field,
     may_keep_old_value,
@@ -28,7 +28,7 @@ def refusal_message(refused: InvalidField, fix: Fix | None = None) -> str:
     sentences = [f"{reason}."]
     if may_keep_old_value(refused, fix):
         sentences.append("Either keep the old value, or do this.")
-    sentences.extend(worded.text for worded in advise(ManualProblem([fix])).items)
+    sentences.extend(worded.text for worded in advise(KnownFixes([fix])).items)
     if fix.commands:
         sentences.append(", then ".join(step.command or step.message for step in fix.steps))
     return " ".join(filter(None, sentences))

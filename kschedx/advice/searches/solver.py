@@ -4,13 +4,13 @@ from collections.abc import Callable, Iterable, Iterator
 
 from kschedx.advice.edits.edit import Wording
 from kschedx.advice.fix import Fix
-from kschedx.advice.pipeline import AdviceProblem
+from kschedx.advice.pipeline import FixSearch
 from kschedx.advice.trials.in_cluster import InCluster
 from kschedx.advice.trials.review import Review
 from kschedx.base.record import replace
 
 
-class SolverProblem(AdviceProblem):
+class SolverSearch(FixSearch):
     """A problem whose fixes all concern one pod."""
 
     solve: Callable[[Review], Iterable[Fix]]

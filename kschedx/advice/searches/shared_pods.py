@@ -1,7 +1,7 @@
 """Finds one fix for the Pending pods of several workloads that share a cause.
 
 The overview of all Pending pods puts such workloads into one row, and shows one fix for the row.
-`SharedProblem` searches for room for all their pods, with new nodes or by moving running pods.
+`SharedPodsSearch` searches for room for all their pods, with new nodes or by moving running pods.
 `for_all_workloads` tests whether the first workload's fix also helps the others. An overview must
 be fast, so a large cluster gets no simulation.
 """
@@ -13,7 +13,7 @@ from typing import Final
 from kschedx.advice.edits.edit import PodEdit, Wording, apply_all
 from kschedx.advice.edits.resources import LowerAmount
 from kschedx.advice.fix import Fix
-from kschedx.advice.pipeline import AdviceProblem
+from kschedx.advice.pipeline import FixSearch
 from kschedx.advice.remedies.moves.plans import MAX_PODS_TO_PLACE
 from kschedx.advice.remedies.moves.search import MoveSearch
 from kschedx.advice.remedies.new_nodes.counts import NodePlan, find_competitors, plan_nodes
@@ -43,7 +43,7 @@ _MAX_MODELS: Final = 3
 """The most existing nodes that are tried as the model of the new ones."""
 
 
-class SharedProblem(AdviceProblem):
+class SharedPodsSearch(FixSearch):
     """The problem of giving a node to all of `pods`, which lack the same room."""
 
     pods: Sequence[Pod]

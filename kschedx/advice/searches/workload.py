@@ -10,11 +10,11 @@ from collections.abc import Callable, Sequence
 
 from kschedx.advice.edits.rollback import UndoRollout
 from kschedx.advice.fix import Fix
-from kschedx.advice.pipeline import AdviceProblem
+from kschedx.advice.pipeline import FixSearch
+from kschedx.advice.problem import Problem, is_in_rollout
 from kschedx.advice.remedies.diagnosis_steps.proposals import Proposals
 from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import save_objects_step
 from kschedx.advice.remedies.diagnosis_steps.simulated import simulated_step
-from kschedx.advice.trials.facts import ProblemFacts, is_in_rollout
 from kschedx.advice.trials.in_cluster import InCluster
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.review import Review
@@ -48,7 +48,7 @@ from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.controllers.templates import pod_from_template
 
 
-class WorkloadProblem(AdviceProblem):
+class WorkloadSearch(FixSearch):
     """A workload that `kschedx why` has diagnosed as a whole, and not through one of its pods."""
 
     investigation: Investigation
@@ -57,14 +57,14 @@ class WorkloadProblem(AdviceProblem):
     """Creates the model of the scheduler and controllers. Only a simulation calls it."""
 
     @cached_property
-    def facts(self) -> ProblemFacts:
+    def problem(self) -> Problem:
         evidence = self.investigation.evidence
         is_refused = isinstance(self.investigation.diagnosis, Refused)
         subject = subject_of(evidence)
         exceeds_quota = bool(subject.pods) and any(
             isinstance(refusal, QuotaRefusal) for refusal in subject.state.not_created
         )
-        return ProblemFacts(
+        return Problem(
             cluster=evidence.cluster,
             pod=evidence.pod,
             workload=subject.item if isinstance(subject.item, Workload) else None,

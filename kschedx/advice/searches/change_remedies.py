@@ -1,8 +1,8 @@
 """Searches for the fixes for one risk of a planned change, such as a rollout that gets stuck.
 
-The `Goal` is that the risk goes away. Remedies (`advice/remedies`) propose edits, such as a lower
-request or more nodes. Each proposal becomes a `ProposedEdits`: the user's whole change is simulated
-again with those edits. A trial that works gives a `Fix`, a possible fix. Start reading at
+The `GoalSearch` is that the risk goes away. Remedies (`advice/remedies`) propose edits, such as a
+lower request or more nodes. Each proposal becomes a `ProposedEdits`: the user's whole change is
+simulated again with those edits. A trial that works gives a `Fix`, a possible fix. Start reading at
 `solve_goal`.
 
 `goal.rollout` and `goal.drain` are None unless the risk is that a rollout or a drain gets stuck.
@@ -27,6 +27,7 @@ from kschedx.advice.edits.workloads import NEXT_ROLLOUT_NOTE, ReduceReplicas
 from kschedx.advice.fix import Fix, Relation
 from kschedx.advice.harm import is_deep_cut
 from kschedx.advice.order import sort_key
+from kschedx.advice.problem import Problem
 from kschedx.advice.remedies.avoid_preemption import propose_against_preemption, propose_more_room
 from kschedx.advice.remedies.diagnosis_steps.table import proposer_for
 from kschedx.advice.remedies.refusal_search import fixes_for_refused_pods
@@ -36,12 +37,11 @@ from kschedx.advice.remedies.repair_failed_nodes import (
 )
 from kschedx.advice.remedies.table import remedies
 from kschedx.advice.trials.amounts import find_lasting_cut, fit_amounts
-from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.fix_rule import DEEP_CUT, NO_PLACE
-from kschedx.advice.trials.goal import Goal
-from kschedx.advice.trials.incident import Incident, Proposal
+from kschedx.advice.trials.goal import GoalSearch
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.places import would_be_shown
+from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.advice.trials.request_limits import highest_request_rows
 from kschedx.advice.trials.review import Review
 from kschedx.advice.trials.risk_of_change import changed_nodes
@@ -64,7 +64,7 @@ def has_remedies(code: RiskCode) -> bool:
     return any(code in remedy.against_risk for remedy in remedies(with_risks=True))
 
 
-class ChangeIncident(Incident):
+class ChangeRemedySearch(RemedySearch):
     """What the remedies see of a workload that lacks pods after the user's change.
 
     It serves `kschedx try`, the simulations, and the rollouts of `kschedx check`.
@@ -73,7 +73,7 @@ class ChangeIncident(Incident):
     is_foreseen = True
     is_tested_with_change = True
 
-    def __init__(self, goal: Goal, review: Review) -> None:
+    def __init__(self, goal: GoalSearch, review: Review) -> None:
         self.goal = goal
         self.review = review
         self.fixes = goal.working_fixes
@@ -139,27 +139,31 @@ class ChangeSolver(Solver[ProposedEdits]):
     simulated in `manual_steps`.
     """
 
-    def __init__(self, goal: Goal, review: Review, proposals: Iterable[Proposal] = ()) -> None:
+    def __init__(
+        self, goal: GoalSearch, review: Review, proposals: Iterable[Proposal] = ()
+    ) -> None:
         self.goal = goal
         self.review = review
         self.manual_steps: list[Fix] = []
         self._proposals = proposals
 
-    def trials(self) -> Iterator[ProposedEdits]:
+    def proposals(self) -> Iterator[ProposedEdits]:
         goal = self.goal
         if goal.risk.code is RiskCode.LOSS and has_volume_in_lost_zone(goal):
             return  # every trial would fail
         for proposal in self._proposals:
-            trial = self._trial_of(proposal)
-            if not (trial and trial.edits and are_supported(trial.edits, goal.cluster.snapshot)):
+            proposed = self._edits_of(proposal)
+            if not (
+                proposed and proposed.edits and are_supported(proposed.edits, goal.cluster.snapshot)
+            ):
                 continue
             # A simulation is costly, so skip a fix for which the answer has no place left.
-            if goal.drain or would_be_shown(goal.kind_of(trial), goal.working_fixes):
-                yield trial
+            if goal.drain or would_be_shown(goal.kind_of(proposed), goal.working_fixes):
+                yield proposed
             else:
-                self.review.reject(Fix(trial.edits), NO_PLACE)
+                self.review.reject(Fix(proposed.edits), NO_PLACE)
 
-    def _trial_of(self, proposal: Proposal) -> ProposedEdits | None:
+    def _edits_of(self, proposal: Proposal) -> ProposedEdits | None:
         """Return what to simulate for a proposal; None if it is a manual step, or does harm."""
         if isinstance(proposal, ProposedEdits):
             return proposal
@@ -174,7 +178,7 @@ class ChangeSolver(Solver[ProposedEdits]):
         if proposal.harm:
             return None
         return ProposedEdits(
-            proposal.edits, source_candidate=proposal, is_exact=proposal.outcome is not None
+            proposal.edits, source_fix=proposal, is_exact=proposal.outcome is not None
         )
 
     def _without_premature_commands(self, step: ManualStep) -> ManualStep:
@@ -189,74 +193,74 @@ class ChangeSolver(Solver[ProposedEdits]):
             step = replace(step, command="")
         return replace(step, confirm="") if pod_name in step.confirm else step
 
-    def replay(self, trial: ProposedEdits) -> Fix | None:
+    def replay(self, proposed: ProposedEdits) -> Fix | None:
         """Return the fix that the trial gives; None if its edits do not work.
 
         Other workloads may have the same risk from the same cause. If the edits do not help them
         all, the fix is only for the goal's own workload.
         """
         goal = self.goal
-        fix = self._replay(trial)
-        if fix is None and goal.same_cause_goals and goal.simulate(trial).reaches_own_goal:
-            fix = self._replay(replace(trial, is_for_one_workload=True))
+        fix = self._replay(proposed)
+        if fix is None and goal.same_cause_goals and goal.simulate(proposed).reaches_own_goal:
+            fix = self._replay(replace(proposed, is_for_one_workload=True))
         return fix
 
-    def _replay(self, trial: ProposedEdits) -> Fix | None:
+    def _replay(self, proposed: ProposedEdits) -> Fix | None:
         """Find the mildest amounts with which the edits work, and return that fix, or None."""
         goal = self.goal
-        edits = trial.edits
-        is_enough = partial(goal.is_as_good, trial)
+        edits = proposed.edits
+        is_enough = partial(goal.is_as_good, proposed)
         # The amounts stay if the remedy has built the whole scenario, or has minimized them itself.
-        if not (trial.scenario or trial.is_exact):
+        if not (proposed.scenario or proposed.is_exact):
             reader = goal.run.result.reader
             wanted_pods = sum(
                 reader.effect(each.owner).wanted for each in (goal, *goal.same_cause_goals)
             )
             edits = fit_amounts(edits, is_enough, wanted_pods)
         if not (edits and is_enough(edits)):
-            self._record_failure(trial)
+            self._record_failure(proposed)
             return None
         if any(map(is_deep_cut, edits)) and not (goal.rollout or goal.run.world.subjects):
             # Nobody halves the request of a sound workload to get through a drain.
-            self.review.reject(Fix(trial.edits), DEEP_CUT)
+            self.review.reject(Fix(proposed.edits), DEEP_CUT)
             return None
 
         new_pods = goal.rollout and goal.rollout.worst.new_pods
-        pod = new_pods[0].pod if new_pods else goal.pod(trial.owner)
+        pod = new_pods[0].pod if new_pods else goal.pod(proposed.owner)
         rows = list(highest_request_rows(edits, is_enough, pod, goal.cluster))
         lasting_edits = (
-            edits if trial.is_exact else self._edits_that_last(replace(trial, edits=edits))
+            edits if proposed.is_exact else self._edits_that_last(replace(proposed, edits=edits))
         )
         if lasting_edits != edits:
             edits = lasting_edits
             rows.append(NEXT_ROLLOUT_NOTE)
-        fix = goal.tested(replace(trial, edits=edits)).with_rows(*rows)
+        fix = goal.tested(replace(proposed, edits=edits)).with_rows(*rows)
         if not (fix.harm or any(other.edits == edits for other in goal.working_fixes)):
             goal.working_fixes.append(fix)
         return fix
 
-    def _record_failure(self, trial: ProposedEdits) -> None:
+    def _record_failure(self, proposed: ProposedEdits) -> None:
         """Remember how a rollout ends with edits that do not help, so that the report can tell."""
-        rollout = self.goal.simulate(trial).first_failing.rollout
+        rollout = self.goal.simulate(proposed).first_failing.rollout
         if rollout is None:
             return
-        failure = Fix(trial.edits)
+        failure = Fix(proposed.edits)
         codes = failure.codes
         self.goal.failed[codes] = FailedEdits(codes, failure.message, rollout.run.how_it_ends)
 
-    def _edits_that_last(self, trial: ProposedEdits) -> Edits:
+    def _edits_that_last(self, proposed: ProposedEdits) -> Edits:
         """Return the trial's edits, with a lower request if the next rollout needs that."""
         goal = self.goal
-        lowers_request = isinstance(trial.edits[0], LowerRequest)
+        lowers_request = isinstance(proposed.edits[0], LowerRequest)
         # `next_rollout` is what stops the rollout after this one, or None if nothing does.
-        if not lowers_request or goal.simulate(trial).next_rollout is None:
-            return trial.edits
+        if not lowers_request or goal.simulate(proposed).next_rollout is None:
+            return proposed.edits
 
         def lasts(edits: Edits) -> bool:
-            works = goal.is_as_good(trial, edits)
-            return works and goal.simulate(replace(trial, edits=edits)).next_rollout is None
+            works = goal.is_as_good(proposed, edits)
+            return works and goal.simulate(replace(proposed, edits=edits)).next_rollout is None
 
-        return find_lasting_cut(trial.edits, lasts)
+        return find_lasting_cut(proposed.edits, lasts)
 
     def can_come_first(self, fix: Fix) -> bool:
         """Return whether a fix is good enough to come first, so that later trials get less work."""
@@ -265,7 +269,7 @@ class ChangeSolver(Solver[ProposedEdits]):
         return fix.solves_problem and (self.goal.rollout is None or not any(fix.losses()))
 
 
-def solve_goal(goal: Goal, review: Review) -> list[Fix]:
+def solve_goal(goal: GoalSearch, review: Review) -> list[Fix]:
     """Return the candidates for one goal. Those that are harmful or not simulated come last."""
     candidates = list(_fixes_for_refused_pods(goal, review))
     stuck = goal.rollout
@@ -286,7 +290,7 @@ def solve_goal(goal: Goal, review: Review) -> list[Fix]:
     return [*candidates, *(fix for fix in searched if fix.harm or not fix.is_simulated)]
 
 
-def _search_remedies(goal: Goal, review: Review) -> list[Fix]:
+def _search_remedies(goal: GoalSearch, review: Review) -> list[Fix]:
     """Ask all remedies, and return the edits that work or do harm, and the manual steps."""
     code = goal.risk.code
     # Only a recovery helps pods that are not Ready already, and no simulation can show one.
@@ -294,19 +298,19 @@ def _search_remedies(goal: Goal, review: Review) -> list[Fix]:
         goal.rollout.worst.pods_assumed_not_to_recover
     )
     lacks_pods = code in (*RISKS_OF_MISSING_PODS, RiskCode.REMOVED) and not awaits_recovery
-    incident = ChangeIncident(goal, review) if lacks_pods else None
+    remedy_search = ChangeRemedySearch(goal, review) if lacks_pods else None
 
     def proposals() -> Iterator[Proposal]:
         for remedy in remedies(with_risks=True):
             if against_risk := remedy.against_risk.get(code):
                 yield from against_risk(goal)
-            if incident:
-                yield from remedy.propose(incident)
+            if remedy_search:
+                yield from remedy.propose(remedy_search)
 
     def revisions() -> Iterator[Proposal]:
-        if incident:
+        if remedy_search:
             for remedy in remedies():
-                yield from remedy.revise(incident)
+                yield from remedy.revise(remedy_search)
 
     limits = SearchLimits(max_per_kind=1, with_details=goal.wants_all)
     candidates = []
@@ -324,7 +328,7 @@ def _search_remedies(goal: Goal, review: Review) -> list[Fix]:
     ]
 
 
-def _drop_needless_manual_steps(candidates: Sequence[Fix], facts: ProblemFacts) -> Iterator[Fix]:
+def _drop_needless_manual_steps(candidates: Sequence[Fix], problem: Problem) -> Iterator[Fix]:
     """Yield the candidates, without the manual steps that a simulated fix makes needless."""
     simulated_kinds = {fix.remedy_kind for fix in candidates if fix.solves_problem and not fix.harm}
     for candidate in candidates:
@@ -333,7 +337,7 @@ def _drop_needless_manual_steps(candidates: Sequence[Fix], facts: ProblemFacts) 
             yield candidate
         elif step.in_template or step.remedy in simulated_kinds:
             continue  # a remedy has tested such an edit, and has its amounts
-        elif not facts.waits_for_old_pods:
+        elif not problem.waits_for_old_pods:
             yield candidate
         elif step.remedy.is_repair:
             # The rollout may only be blocked by its own old pods, which the diagnosis has not
@@ -341,7 +345,7 @@ def _drop_needless_manual_steps(candidates: Sequence[Fix], facts: ProblemFacts) 
             yield replace(candidate, repairs_cause=False)
 
 
-def _fixes_for_refused_pods(goal: Goal, review: Review) -> Iterator[Fix]:
+def _fixes_for_refused_pods(goal: GoalSearch, review: Review) -> Iterator[Fix]:
     """Yield the fixes for new pods that the API server refuses, as for a full quota.
 
     A drain may wait for the refused pods of several workloads. Each then gets only its best fix.
@@ -373,7 +377,7 @@ def _keep_best(fixes: Sequence[Fix], review: Review) -> list[Fix]:
     return sorted(fixes, key=lambda fix: sort_key(fix, review.problem))[:1]
 
 
-def _edits_worth_extending(goal: Goal, fixes: Sequence[Fix], review: Review) -> list[Edits]:
+def _edits_worth_extending(goal: GoalSearch, fixes: Sequence[Fix], review: Review) -> list[Edits]:
     """Return the sets of edits to check for whether they leave another workload down.
 
     For a stuck drain, that is the best fix. For a stuck rollout, it is the best fix and those that
@@ -387,7 +391,7 @@ def _edits_worth_extending(goal: Goal, fixes: Sequence[Fix], review: Review) -> 
 
 
 def _fixes_without_losses(
-    goal: Goal, edits: Edits, known: Sequence[Fix], review: Review
+    goal: GoalSearch, edits: Edits, known: Sequence[Fix], review: Review
 ) -> Iterator[Fix]:
     """Yield further fixes for a stuck rollout or drain, if `edits` leave a workload down.
 
@@ -409,7 +413,7 @@ def _fixes_without_losses(
 
     # A drain keeps `edits`. A rollout may need no other edit once it has the room.
     base = with_edits if goal.drain else goal.without_edits
-    loss_goal = Goal(loss, base.run, goal.options, with_edits.risks)
+    loss_goal = GoalSearch(loss, base.run, goal.options, with_edits.risks)
     for proposal in chain(propose_against_preemption(loss_goal), propose_more_room(loss_goal)):
         if not (isinstance(proposal, ProposedEdits) and proposal.edits):
             continue
@@ -417,9 +421,9 @@ def _fixes_without_losses(
         if fix is None:
             continue
         run = loss_goal.simulate(replace(proposal, edits=fix.edits)).run
-        steps = *steps_for_edits(fix.edits, goal.pod(), goal.cluster), *base.trial.steps
+        steps = *steps_for_edits(fix.edits, goal.pod(), goal.cluster), *base.proposed.steps
         combined = ProposedEdits(
-            (*fix.edits, *base.trial.edits), scenario=run.scenario, steps=steps
+            (*fix.edits, *base.proposed.edits), scenario=run.scenario, steps=steps
         )
         is_new = all(combined.edits != other.edits for other in known)
         if is_new and goal.simulate(combined).reaches_goal:

@@ -1,7 +1,7 @@
 """Groups the workloads that a change puts at risk by cause, so that one fix serves them all.
 
 For example, a new taint keeps the next pods of five Deployments off their nodes. Each Deployment
-has a `Goal`: to remove its risk. `merge_goals_by_cause` merges the five goals into one, and
+has a `GoalSearch`: to remove its risk. `merge_goals_by_cause` merges the five goals into one, and
 `joint_fix` describes one fix for all five workloads.
 """
 
@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.advice.fix import Fix
-from kschedx.advice.trials.goal import Goal, SimulatedTrial
+from kschedx.advice.trials.goal import GoalSearch, SimulatedEdits
 from kschedx.advice.wording.joint_fixes import with_result_row, with_words_of_parts
 from kschedx.base.record import replace
 from kschedx.base.words import inflect, join_few_names
@@ -26,7 +26,7 @@ A bystander is a workload that the change puts at risk without writing it. There
 """
 
 
-def merge_goals_by_cause(goals: Sequence[Goal]) -> Iterator[Goal]:
+def merge_goals_by_cause(goals: Sequence[GoalSearch]) -> Iterator[GoalSearch]:
     """Yield one goal for each cause, with the other goals of that cause in `same_cause_goals`.
 
     Goals are not merged if their fix would patch too many bystanders.
@@ -43,12 +43,12 @@ def merge_goals_by_cause(goals: Sequence[Goal]) -> Iterator[Goal]:
         yield goal
 
 
-def _is_written(goal: Goal) -> bool:
+def _is_written(goal: GoalSearch) -> bool:
     """Return whether the user's change itself writes the goal's workload."""
     return goal.owner in goal.run.world.subjects
 
 
-def _has_same_cause(goal: Goal, other: Goal) -> bool:
+def _has_same_cause(goal: GoalSearch, other: GoalSearch) -> bool:
     """Return whether the risks of two different workloads probably have one cause."""
     if goal.drain or other.drain or goal.owner == other.owner:
         return False
@@ -71,7 +71,7 @@ def _cause_key(stuck: StuckRollout) -> tuple[object, ...]:
     return diagnosis_code, *(refusal.code for refusal in stuck.run.refusals)
 
 
-def joint_fix(fix: Fix, parts: Sequence[Fix], tried: SimulatedTrial) -> Fix:
+def joint_fix(fix: Fix, parts: Sequence[Fix], tried: SimulatedEdits) -> Fix:
     """Return one fix for all workloads with the same cause, which says what it does for them.
 
     `fix` is for the first workload, and `parts` has the same fix for each other one that is

@@ -20,9 +20,8 @@ from kschedx.advice.fix import Fix, Relation
 from kschedx.advice.fixes import Fixes
 from kschedx.advice.kubectl import checks
 from kschedx.advice.order import sort_key
-from kschedx.advice.pipeline import AdviceProblem
-from kschedx.advice.problems.pod_incident import PodIncident
-from kschedx.advice.problems.temptations import data_loss_warnings
+from kschedx.advice.pipeline import FixSearch
+from kschedx.advice.problem import Problem, is_in_rollout
 from kschedx.advice.remedies.autoscaler.remedy import adapt_to_autoscaler
 from kschedx.advice.remedies.diagnosis_steps.common_steps import fallback_check
 from kschedx.advice.remedies.diagnosis_steps.proposals import proposals_for
@@ -32,8 +31,9 @@ from kschedx.advice.remedies.node_search.search import solve_pod_further
 from kschedx.advice.remedies.recreate_job import propose_recreating_job
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.rules import FIX_RULES
+from kschedx.advice.searches.pod_remedies import PodRemedySearch
+from kschedx.advice.searches.temptations import data_loss_warnings
 from kschedx.advice.trials.culprit import KEEPS_PLACE, outranks_displacers
-from kschedx.advice.trials.facts import ProblemFacts, is_in_rollout
 from kschedx.advice.trials.in_cluster import InCluster
 from kschedx.advice.trials.outcomes import OutcomeSimulator, shared_outcomes
 from kschedx.advice.trials.review import Review
@@ -54,7 +54,7 @@ _MAX_WARNINGS: Final = 2
 """The most "Do not ..." warnings against harmful fixes, unless --all-fixes is given."""
 
 
-class PodProblem(AdviceProblem):
+class PodSearch(FixSearch):
     """A pod that waits in the cluster, as `kschedx why` and `kschedx preempt` examine it."""
 
     investigation: Investigation
@@ -92,9 +92,9 @@ class PodProblem(AdviceProblem):
         return self.investigation.diagnosis
 
     @cached_property
-    def facts(self) -> ProblemFacts:
+    def problem(self) -> Problem:
         evidence = self.evidence
-        return ProblemFacts(
+        return Problem(
             cluster=evidence.cluster,
             pod=evidence.pod,
             evidence=evidence,
@@ -118,7 +118,7 @@ class PodProblem(AdviceProblem):
         baseline = evidence.waiting_outcome
         wording = wording_for(evidence.pod, evidence.cluster, unit=evidence.unit, baseline=baseline)
         return _ForWaitingPod(
-            wording, self.outcomes, facts=self.facts, names_victims=self.names_victims
+            wording, self.outcomes, problem=self.problem, names_victims=self.names_victims
         )
 
     def propose(self, review: Review) -> Iterator[Fix]:
@@ -129,8 +129,8 @@ class PodProblem(AdviceProblem):
             yield replace(fix, context=context)
 
     def _candidates(self, review: Review) -> Iterator[Fix]:
-        incident = self._incident(review)
-        candidates = incident.solve()
+        search = self._remedy_search(review)
+        candidates = search.solve()
         yield from (fix for fix in candidates if fix.harm)
         harmless = [fix for fix in candidates if not fix.harm]
         if self.priority_fix:
@@ -142,7 +142,7 @@ class PodProblem(AdviceProblem):
             ]
 
         accepted = list(filter(review.would_show, harmless)) or harmless
-        best = min(accepted, key=lambda fix: sort_key(fix, self.facts), default=None)
+        best = min(accepted, key=lambda fix: sort_key(fix, self.problem), default=None)
         for candidate in harmless:
             yield candidate
             # If even the best fix is not enough, the pod may have a second cause.
@@ -150,16 +150,16 @@ class PodProblem(AdviceProblem):
                 yield from self._fix_for_second_cause()
 
         # Fields that the snapshot lacks may leave the fixes in doubt.
-        if self.evidence.snapshot.unknown and (harmless or can_search_edits(incident)):
+        if self.evidence.snapshot.unknown and (harmless or can_search_edits(search)):
             simulated = list(map(self._context.priced, harmless))
             yield from map(Fix.of_manual_step, steps_for_incomplete_input(simulated, self.evidence))
 
     def propose_more(self, review: Review, known: Sequence[Fix]) -> list[Fix]:
-        incident = self._incident(review)
-        if not (self.all_fixes and can_search_edits(incident)):
+        search = self._remedy_search(review)
+        if not (self.all_fixes and can_search_edits(search)):
             return []
         simulated = [fix for fix in known if not fix.manual_step]
-        hints = hints_for(incident, self.investigation)
+        hints = hints_for(search, self.investigation)
         further = solve_pod_further(self.evidence, self.scheduler, hints, review, simulated)
         adapted = (adapt_to_autoscaler(fix, self.evidence.scale_up) for fix in further)
         return [replace(fix, context=self._context) for fix in adapted]
@@ -167,14 +167,14 @@ class PodProblem(AdviceProblem):
     @property
     def is_searched(self) -> bool:
         """Whether the pod has no node, and edits can be tested by scheduling it again."""
-        return can_search_edits(self._incident(Review()))
+        return can_search_edits(self._remedy_search(Review()))
 
-    def _incident(self, review: Review) -> PodIncident:
+    def _remedy_search(self, review: Review) -> PodRemedySearch:
         """Return the pod's trouble in the form in which the remedies get it."""
-        incident = PodIncident(self.investigation, self.scheduler, self.outcomes, review)
-        incident.wants_details = not self.only_shown
-        incident.waiting_is_enough = self._waiting_suffices
-        return incident
+        search = PodRemedySearch(self.investigation, self.scheduler, self.outcomes, review)
+        search.wants_details = not self.only_shown
+        search.waiting_is_enough = self._waiting_suffices
+        return search
 
     def with_remarks(self, fixes: Fixes) -> Fixes:
         """Add the "Do not ..." warnings, unless a fix contradicts them or the advice is to wait."""
@@ -208,10 +208,10 @@ class PodProblem(AdviceProblem):
             evidence = second.evidence
         if evidence is None or evidence.situation not in LACKS_A_NODE:
             return
-        problem = PodProblem(investigate(evidence), self.scheduler, is_second_cause=True)
-        candidates = problem.propose(Review(FIX_RULES, problem.facts))
+        search = PodSearch(investigate(evidence), self.scheduler, is_second_cause=True)
+        candidates = search.propose(Review(FIX_RULES, search.problem))
         harmless = [fix for fix in candidates if not fix.harm]
-        if best := min(harmless, key=lambda fix: sort_key(fix, problem.facts), default=None):
+        if best := min(harmless, key=lambda fix: sort_key(fix, search.problem), default=None):
             if not best.manual_step:
                 best = self._tested_after_repair(best).with_steps(()).in_doubt()
             yield replace(best, relation=Relation.FOLLOW_UP)
@@ -243,13 +243,13 @@ class PodProblem(AdviceProblem):
 
 
 class _ForWaitingPod(InCluster, kw_only=True):
-    """The context of the fixes of a `PodProblem`, which adds some rows to the usual ones."""
+    """The context of the fixes of a `PodSearch`, which adds some rows to the usual ones."""
 
-    facts: ProblemFacts
+    problem: Problem
     names_victims: bool
 
     def describe(self, fix: Fix) -> Fix:
-        if outranks_displacers(fix, self.facts):
+        if outranks_displacers(fix, self.problem):
             fix = fix.with_rows(KEEPS_PLACE)
         if self.names_victims and fix.outcome and not fix.harm:
             fix = fix.with_rows(*eviction_rows(fix.outcome, self.wording))

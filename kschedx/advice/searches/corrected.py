@@ -2,7 +2,7 @@
 
 If a new manifest misspells a nodeSelector, the best fix is to correct that field, and not to label
 a node. Such corrections are searched for beforehand (`advice/remedies/corrections`), and
-`CorrectedProblem` offers them together with the usual fixes.
+`SearchWithCorrections` offers them together with the usual fixes.
 """
 
 from __future__ import annotations
@@ -11,13 +11,13 @@ from collections.abc import Iterator
 
 from kschedx.advice.edits.creation import ProvideKeys
 from kschedx.advice.fix import Fix
-from kschedx.advice.problems.wrappers import WrappedProblem
 from kschedx.advice.remedies.corrections.corrected import CorrectionResult
+from kschedx.advice.searches.wrappers import WrappedSearch
 from kschedx.advice.trials.review import Review
 from kschedx.base.record import replace
 
 
-class CorrectedProblem(WrappedProblem):
+class SearchWithCorrections(WrappedSearch):
     """A wrapper of the problem `inner` that also proposes the corrections of the user's change."""
 
     corrected: CorrectionResult | None = None

@@ -16,7 +16,7 @@ from kschedx.advice.fixes import Fixes
 from kschedx.advice.kubectl import checks
 from kschedx.advice.kubectl.checks import Check
 from kschedx.advice.kubectl.diffs import source_row
-from kschedx.advice.pipeline import AdviceProblem
+from kschedx.advice.pipeline import FixSearch
 from kschedx.advice.remedies.diagnosis_steps.proposals import lead_steps
 from kschedx.advice.remedies.queues.kueue import AdmissionSolver, is_repair
 from kschedx.advice.remedies.queues.kueue_changes import QueueingChange
@@ -36,7 +36,7 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.managed_by import managed_by
 
 
-class AdmissionProblem(AdviceProblem):
+class AdmissionSearch(FixSearch):
     """A Kueue Workload that is not admitted, as `kschedx why` or `kschedx check` has found it."""
 
     evidence: AdmissionEvidence

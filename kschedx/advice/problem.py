@@ -1,7 +1,7 @@
 """The facts about a problem by which possible fixes (candidates) are judged and ordered.
 
 The problem may be a pod that is Pending now, or a risk of a change that the user plans. Every
-command fills in the same `ProblemFacts`, so that one set of rules serves them all. For example, a
+command fills in the same `Problem`, so that one set of rules serves them all. For example, a
 rule reads `ends_by_waiting` to hold back fixes for a problem that goes away by itself.
 """
 
@@ -39,7 +39,7 @@ def is_in_rollout(item: Object | None, snapshot: Snapshot) -> bool:
     )
 
 
-class ProblemFacts(Record, kw_only=True):
+class Problem(Record, kw_only=True):
     """What is known about one problem. A fact that does not apply is None, False or empty."""
 
     cluster: ClusterView | None = None

@@ -1,7 +1,7 @@
 """Turns edits that have worked in a simulation of a planned change into a fix for the user.
 
-A `Goal` is to remove one risk of the change, such as a stuck rollout or a blocked drain.
-`SimulatedTrial` is the change, simulated again with some edits. From that, `WithChange` works out
+A `GoalSearch` is to remove one risk of the change, such as a stuck rollout or a blocked drain.
+`SimulatedEdits` is the change, simulated again with some edits. From that, `WithChange` works out
 the user's steps, the costs and the text. Much depends on where an edit can be made: with a patch
 before the change, after the change, or only in the manifest that the user is about to apply.
 
@@ -35,14 +35,14 @@ from kschedx.advice.edits.moves import HoldPods, MovePod
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.fix import Fix, FixContext
 from kschedx.advice.prices import with_price
-from kschedx.advice.problems.same_cause import joint_fix
-from kschedx.advice.problems.trial_rows import added_harm_rows, early_rollout_rows, result_rows
+from kschedx.advice.problem import Problem
 from kschedx.advice.remedies.drains.node_steps import with_drain_commands
 from kschedx.advice.repetition import Occasion, Repetition
+from kschedx.advice.searches.same_cause import joint_fix
+from kschedx.advice.searches.trial_rows import added_harm_rows, early_rollout_rows, result_rows
 from kschedx.advice.trial import Proof
 from kschedx.advice.trials.culprit import KEEPS_PLACE, outranks_displacers
-from kschedx.advice.trials.facts import ProblemFacts
-from kschedx.advice.trials.goal import Goal, SimulatedTrial
+from kschedx.advice.trials.goal import GoalSearch, SimulatedEdits
 from kschedx.advice.trials.next_drain import repeat_drain
 from kschedx.advice.trials.next_rollout import repeat_rollout
 from kschedx.advice.wording.fixes import describe_fix, wording_for
@@ -90,8 +90,8 @@ _MAKE_CHANGE: Final = waiting_step("make the change", "until you have made the c
 class WithChange(FixContext):
     """The context of a fix whose edits have removed a risk in a simulation of the user's change."""
 
-    tried: SimulatedTrial
-    facts: ProblemFacts
+    tried: SimulatedEdits
+    problem: Problem
 
     def priced(self, fix: Fix) -> Fix:
         """Return the fix in this context, with its plain steps and its price."""
@@ -156,11 +156,11 @@ class WithChange(FixContext):
     @cached_property
     def _parts(self) -> list[tuple[str, Fix]]:
         """For each other workload that gets the same edits, its name and its delivered fix."""
-        edited = self.tried.goal.edits_of_others(self.tried.trial)
+        edited = self.tried.goal.edits_of_others(self.tried.proposed)
         parts = []
         for other in self.tried.same_cause_results:
             if other.goal.owner in edited:
-                context = WithChange(other, self.facts)
+                context = WithChange(other, self.problem)
                 part = context.priced(Fix(context._edits).with_outcome(other.outcome))
                 parts.append((other.goal.name, context._deliver_for_own_workload(part)))
         return parts
@@ -192,7 +192,7 @@ class WithChange(FixContext):
         return repetition
 
     def describe(self, fix: Fix) -> Fix:
-        if outranks_displacers(fix, self.facts):
+        if outranks_displacers(fix, self.problem):
             fix = fix.with_rows(KEEPS_PLACE)
         parts = [cast("WithChange", part.context)._describe_part(part) for _, part in self._parts]
         return joint_fix(self._describe_for_own_workload(fix), parts, self.tried)
@@ -241,7 +241,7 @@ class WithChange(FixContext):
 
     @property
     def _edits(self) -> Edits:
-        return self.tried.trial.edits
+        return self.tried.proposed.edits
 
     @property
     def _workload(self) -> Workload | None:
@@ -274,7 +274,7 @@ class WithChange(FixContext):
         goal = self.tried.goal
         if goal.rollout and goal.rollout.changes_workload and goal.without_edits.refusals:
             return isinstance(self._edits[0], PodEdit)
-        is_remedys_own_candidate = self.tried.trial.source_candidate is not None
+        is_remedys_own_candidate = self.tried.proposed.source_fix is not None
         if is_remedys_own_candidate or isinstance(self._edits[0], LowerRequest):
             return True
         # If the stored template has nothing to edit, the edits are of what the change adds.
@@ -341,7 +341,7 @@ class WithChange(FixContext):
         later_edits = list(filter(self.tried.goal.must_follow_script, self._edits))
         earlier_edits = [edit for edit in self._edits if edit not in later_edits]
         steps = steps_for_edits(earlier_edits, self._pod, self._cluster)
-        model = self.tried.trial.source_candidate  # the remedy's own candidate, if it proposed one
+        model = self.tried.proposed.source_fix  # the remedy's own candidate, if it proposed one
         if model and model.steps and model.edits == self._edits and not self._is_in_manifest:
             steps = model.steps  # these also say what to check first
         if any(isinstance(edit, ProvideKeys) and edit.command for edit in self._edits):
@@ -357,7 +357,7 @@ class WithChange(FixContext):
         tried = self.tried
         cluster = self.tried.goal.cluster
         assert tried.drain is not None
-        usual_steps = tried.trial.steps or steps_for_edits(self._edits, self._pod, cluster)
+        usual_steps = tried.proposed.steps or steps_for_edits(self._edits, self._pod, cluster)
         steps = []
         for edit, step in zip(self._edits, usual_steps, strict=False):
             if isinstance(edit, BeforeDrain) and edit.owner in tried.drain.unfinished:
@@ -368,7 +368,7 @@ class WithChange(FixContext):
         return tuple(steps)
 
 
-def _with_duration(candidate: Fix, tried: SimulatedTrial) -> Fix:
+def _with_duration(candidate: Fix, tried: SimulatedEdits) -> Fix:
     """Return the candidate with the outcome of its drain, but without a doubtful duration."""
     drain = tried.drain
     outcome = tried.outcome
@@ -387,7 +387,7 @@ def _with_duration(candidate: Fix, tried: SimulatedTrial) -> Fix:
     return candidate.with_trial(outcome=outcome)
 
 
-def _drain_baseline(tried: SimulatedTrial) -> Outcome:
+def _drain_baseline(tried: SimulatedEdits) -> Outcome:
     """Return the outcome of the drain without the fix, against which its harm is measured.
 
     If the user has given --delete-emptydir-data, the loss of that data is not blamed on the fix.
@@ -402,7 +402,7 @@ def _drain_baseline(tried: SimulatedTrial) -> Outcome:
     return baseline
 
 
-def _wait_for_rollout(fix: Fix, tried: SimulatedTrial) -> Iterator[Step]:
+def _wait_for_rollout(fix: Fix, tried: SimulatedEdits) -> Iterator[Step]:
     """Yield a step that waits for the fix's own rollout, which must end before the change."""
     workload = tried.goal.workload_after(tried.owner)
     # `preparation` simulates that rollout. A `BeforeDrain` edit has its own wait.
@@ -417,7 +417,7 @@ def _wait_for_rollout(fix: Fix, tried: SimulatedTrial) -> Iterator[Step]:
         yield Step("wait", "wait for the rollout", command=command)
 
 
-def _is_undone_by_change(fix: Fix, goal: Goal) -> bool:
+def _is_undone_by_change(fix: Fix, goal: GoalSearch) -> bool:
     """Return whether the change would overwrite a field that the fix patches before it."""
     script = as_script_run(goal.run)
     if not script:
@@ -432,7 +432,7 @@ def _is_undone_by_change(fix: Fix, goal: Goal) -> bool:
     return False
 
 
-def _is_in_applied_manifest(step: Step, goal: Goal) -> bool:
+def _is_in_applied_manifest(step: Step, goal: GoalSearch) -> bool:
     """Return whether the user's script applies a manifest of the object that the step changes."""
     target = step.target
     if target is None or goal.script is None:

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 
 
-class OriginSearch(Record, dict=True, eq=False):
+class OriginCache(Record, dict=True, eq=False):
     """The simulations that the searches for the origins of one apply share."""
 
     applied: SimulatedApply | None = None
