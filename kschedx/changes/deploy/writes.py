@@ -124,6 +124,7 @@ class SimulationWriter(Record):
             self._write_node(item, write)
         elif isinstance(item, PersistentVolumeClaim) and write.old is None:
             self._world.create_claims([item])
+            self._react_to(item)
         elif write.new is None:
             self._delete_other(item)
         elif item.metadata.deletion_timestamp and not item.metadata.finalizers:

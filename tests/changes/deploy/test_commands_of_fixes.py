@@ -401,3 +401,12 @@ def test_edit_of_another_object_cures_the_workload_in_try_too(report, target, co
     message = tried_on(FIXTURES / "reports" / f"{report}.yaml", script)["message"]
 
     assert f"/{target} recovers" in message
+
+
+def test_new_claim_lets_the_scheduler_try_its_waiting_pod_again():
+    *others, claim, waiting = waiting_for_claim("disk")
+    del claim["status"]
+
+    report = tried([*others, waiting], "kubectl create -f change.json", manifests=[claim])
+
+    assert ready_at_end(report) == {"p": 1}
