@@ -65,6 +65,8 @@ class _ReportedRefusal(NamedTuple):
     refusal: CreationRefusal
     older_reporters: frozenset[Owner]
     """The older ReplicaSets that report the refusal, if the newest does not; otherwise empty."""
+    is_miscounted: bool
+    """Whether the refusal comes from a quota whose status overstates the usage."""
 
 
 class Refusals:
@@ -143,9 +145,13 @@ class Refusals:
         """
         if (reported := self._report_for(owner)) is None:
             return None
-        stored, report, refusal, older_reporters = reported
+        stored, report, refusal, older_reporters, is_miscounted = reported
         still_holds = refusal_still_applies(report, owner.namespace, now)  # None if that is unknown
-        if still_holds is False:
+        # The usage of a new quota is counted from the objects that exist.
+        is_recounted = is_miscounted and self._is_recreated(
+            f"{owner.namespace}/{refusal.name}", now
+        )
+        if still_holds is False or is_recounted:
             return None
         if refusal.code in KINDS_BY_REFUSAL_CODE:
             # A missing PriorityClass, RuntimeClass or ServiceAccount stops the pods that name it.
@@ -172,6 +178,12 @@ class Refusals:
                 return None
             refusal = replace(security_refusal(level, traits, rules), report=report)
         return replace(refusal, is_certain=is_certain)
+
+    def _is_recreated(self, quota_key: str, now: Snapshot) -> bool:
+        """Return whether a quota of the input has been deleted, and perhaps created again."""
+        old = self._snapshot.get(ResourceQuota, quota_key)
+        new = now.get(ResourceQuota, quota_key)
+        return old is not None and (new is None or new.metadata.uid != old.metadata.uid)
 
     def _template_differs(self, stored: Workload, source: Object, *, is_revision: bool) -> bool:
         """Return whether `source` has another template than `stored`, apart from a restart."""
@@ -200,11 +212,13 @@ class Refusals:
             return None
         causes = workload_state(snapshot, stored, self._server).not_created
         replayed_codes: set[str] = set()
+        miscounted_quotas: set[str] = set()
         for cause in causes:
             # A simulation counts the pods itself, so it cannot find a refusal that comes from a
             # wrong count in the quota's status.
-            is_miscounted = isinstance(cause, QuotaRefusal) and cause.is_miscounted
-            if isinstance(cause, CreationRefusal) and not is_miscounted:
+            if isinstance(cause, QuotaRefusal) and cause.is_miscounted:
+                miscounted_quotas.add(cause.name)
+            elif isinstance(cause, CreationRefusal):
                 replayed_codes.add(cause.code)
         for cause in causes:
             if cause.report is None:
@@ -221,7 +235,8 @@ class Refusals:
             older = self._older_reporters(stored) if cause.code == CREATION_REFUSED else frozenset()
             if is_explained or is_replica_set_quota:
                 return None
-            return _ReportedRefusal(stored, cause.report, refusal, older)
+            is_miscounted = refusal.code == "quota-exceeded" and refusal.name in miscounted_quotas
+            return _ReportedRefusal(stored, cause.report, refusal, older, is_miscounted)
         return None
 
     def _replica_sets_fill_quota(self, quota_name: str, owner: Owner) -> bool:

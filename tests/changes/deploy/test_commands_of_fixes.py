@@ -7,7 +7,7 @@ import pytest
 from kschedx.advice.kubectl.recreation import copy_class_command
 from kschedx.model.cluster.printed_commands import await_revision_command, replace_command
 from tests.advice.cards import answer_of, output_of
-from tests.advice.objects import attached_disk, claim_volume, job, namespaced
+from tests.advice.objects import attached_disk, claim_volume, job, namespaced, quota
 from tests.case_files import FIXTURES
 from tests.harms import fixes_of
 from tests.questions import answer_to, ask
@@ -410,3 +410,28 @@ def test_new_claim_lets_the_scheduler_try_its_waiting_pod_again():
     report = tried([*others, waiting], "kubectl create -f change.json", manifests=[claim])
 
     assert ready_at_end(report) == {"p": 1}
+
+
+MISCOUNTED = FIXTURES / "reports" / "quota-counts-pods-that-do-not-exist.yaml"
+QUOTA = "resourcequota", "gke-resource-quotas", "-n", "prod"
+
+
+@pytest.mark.parametrize(
+    ("script", "is_counted_anew"),
+    [
+        (replace_command(QUOTA), True),
+        (f"kubectl delete {' '.join(QUOTA)}", True),
+        (f"kubectl label {' '.join(QUOTA)} team=a", False),
+        ("kubectl apply -f quota.json", False),
+        ("kubectl replace -f quota.json", False),
+    ],
+)
+def test_only_a_new_quota_loses_its_wrong_count(script, is_counted_anew, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    metadata = {"name": "gke-resource-quotas", "namespace": "prod"}
+    manifest = quota({"pods": "15k"}) | {"metadata": metadata}
+    (tmp_path / "quota.json").write_text(json.dumps(manifest))
+
+    report = tried_on(MISCOUNTED, f"{script}\nkubectl rollout status deploy/launcher -n prod")
+
+    assert (verdict(report) == "ok") == is_counted_anew
