@@ -40,12 +40,13 @@ from kschedx.model.cluster.node_kinds import is_control_plane
 from kschedx.model.cluster.ownership import Owner, users_of_template
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.revisions import with_restart_annotation
+from kschedx.model.cluster.scalers import workload_scaled_by
 from kschedx.model.cluster.storage_classes import driver_of, is_static, lacks_driver
 from kschedx.model.cluster.webhooks import selects
 from kschedx.model.cluster.workload import has_failure_on_record
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.events import workloads_lacking_pods
-from kschedx.model.snapshot.kinds import BY_TYPE, scaled_kind
+from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.model.snapshot.snapshot import ConfigContents, Snapshot, key_of
 from kschedx.replay.apiserver.errors import RefusedError
 from kschedx.replay.apiserver.write import Write
@@ -416,9 +417,7 @@ class SimulationWriter(Record):
 
         Return None if there is no such workload, or if its replicas stay as they are.
         """
-        reference = scaler.spec.scale_target_ref
-        owner = Owner(scaled_kind(reference), scaler.namespace, reference.name)
-        workload = self._world.store.workloads.get(owner)
+        workload = workload_scaled_by(scaler, self._world.store.workloads)
         # A HorizontalPodAutoscaler leaves a workload with 0 replicas alone.
         if not isinstance(workload, Scalable) or not workload.replicas:
             return None

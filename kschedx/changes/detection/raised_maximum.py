@@ -16,7 +16,7 @@ from kschedx.changes.scenarios.drain.maintenance import SettleNewPods
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.workloads.workload import Scalable
 from kschedx.model.cluster.ownership import Owner
-from kschedx.model.snapshot.kinds import scaled_kind
+from kschedx.model.cluster.scalers import workload_scaled_by
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.change import Apply
 
@@ -71,8 +71,7 @@ def _workloads_at_new_maximum(result: ChangeResult) -> Iterator[Scalable]:
         old = result.before.get(HorizontalPodAutoscaler, key)
         new = world.snapshot.get(HorizontalPodAutoscaler, key)
         if old and new and old.maximum < new.maximum:
-            target = new.spec.scale_target_ref
-            item = world.store.workloads.get(Owner(scaled_kind(target), new.namespace, target.name))
+            item = workload_scaled_by(new, world.store.workloads)
             # An autoscaler leaves a workload alone that is scaled to zero.
             if isinstance(item, Scalable) and 0 < item.replicas < new.maximum:
                 yield item.with_replicas(new.maximum)

@@ -5,10 +5,15 @@ HPA would undo it. The advice must then be about the HPA, or about the object th
 such as KEDA's ScaledObject.
 """
 
+from collections.abc import Mapping
+
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.meta import Object
+from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.ecosystem.replica_scalers import scaler_behind
+from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
 
 
@@ -20,6 +25,22 @@ def scaler_of(target: ObjectIdentity, snapshot: Snapshot) -> HorizontalPodAutosc
         has_name = scaler.namespace == target.namespace and reference.name == target.name
         if reference.refers_to_kind(kind) and has_name:
             return scaler
+    return None
+
+
+def workload_scaled_by(
+    scaler: HorizontalPodAutoscaler, workloads: Mapping[Owner, Workload]
+) -> Workload | None:
+    """Return the workload that the HPA's `scaleTargetRef` names; None if there is none.
+
+    OpenKruise's StatefulSet has the same kind as that of Kubernetes. Both cannot have one name,
+    as their pods would have the same names too.
+    """
+    reference = scaler.spec.scale_target_ref
+    for kind in WORKLOADS_BY_NAME:
+        item = workloads.get(Owner(kind, scaler.namespace, reference.name))
+        if item is not None and reference.refers_to_kind(kind.partition(".")[0]):
+            return item
     return None
 
 

@@ -30,6 +30,9 @@ from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic, certainty_verb
 from kschedx.diagnosis.rows.effects import effect_workload_name
 from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.core import Namespace
+from kschedx.model.api.meta import Object
+from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import PodOwner, Workload
 from kschedx.model.cluster.claims import exclusive_claims
@@ -37,10 +40,11 @@ from kschedx.model.cluster.clock import format_rounded
 from kschedx.model.cluster.daemon_pods import target_node_of, why_excluded
 from kschedx.model.cluster.majority import lacks_majority
 from kschedx.model.cluster.ownership import Owner, workload_kind
-from kschedx.model.cluster.references import ObjectIdentity
+from kschedx.model.cluster.references import ObjectIdentity, ObjectName
 from kschedx.model.cluster.scalers import scaler_of
 from kschedx.model.snapshot.kinds import BY_TYPE, OPERATOR_KINDS
 from kschedx.model.snapshot.snapshot import key_of
+from kschedx.replay.apiserver.write import Write
 from kschedx.replay.simulate.effect import BARE_POD, Effect
 from kschedx.replay.simulate.effect_reader import WorkloadPods, active_pods_of, budgets_left_broken
 from kschedx.replay.simulate.events import Disruption
@@ -139,16 +143,26 @@ def _deletions_without_effect(change: ChangeResult) -> Iterator[Risk]:
     """Yield a risk for each deleted workload that has no `Effect`, such as a CronJob."""
     world = change.world
     with_effect = {effect.workload for effect in change.effects}
-    for write in change.writes:
-        if not write.is_deletion or write.name in with_effect:
-            continue
-        item = write.old
-        if item is None or world.snapshot.get(type(item), key_of(item)):  # it may be created again
+    deleted = {name: (item, write) for name, item, write in _deleted_objects(change)}
+    for name, (item, write) in deleted.items():
+        is_created_again = world.snapshot.get(type(item), key_of(item)) is not None
+        if name in with_effect or is_created_again:
             continue
         is_scheduled = isinstance(item, PodOwner) and item.runs_on_schedule
         if isinstance(item, Rollable) or is_scheduled or BY_TYPE.get(type(item)) in OPERATOR_KINDS:
-            clause = f"{write.name} would be deleted"
-            yield Risk(RiskCode.REMOVED, write.name, clause, line=change.line_of(write))
+            clause = f"{name} would be deleted"
+            yield Risk(RiskCode.REMOVED, name, clause, line=change.line_of(write))
+
+
+def _deleted_objects(change: ChangeResult) -> Iterator[tuple[ObjectName, Object, Write]]:
+    """Yield what the change deletes, with the CronJobs of each deleted namespace."""
+    for write in change.writes:
+        if not write.is_deletion or write.old is None:
+            continue
+        yield write.name, write.old, write
+        if isinstance(write.old, Namespace):
+            for _, item in sorted(change.before.in_namespace(CronJob, write.old.name).items()):
+                yield ObjectName.of(item), item, write
 
 
 def risks_of_victims(world: World, effects: Iterable[Effect]) -> Sequence[Risk]:
