@@ -117,8 +117,14 @@ class Write(Record):
 
     @property
     def mistakes(self) -> list[InvalidField]:
-        """The fields that the user has to correct, because they are refused or silently dropped."""
-        return [*self.refusals, *self.dropped]
+        """The fields that the user has to correct, because they are refused or silently dropped.
+
+        A field that the server ignores counts if it was meant as one whose absence is refused.
+        """
+        refusals = self.refusals
+        refused_paths = {refusal.path for refusal in refusals}
+        misspelt = (field for field in self.ignored if field.meant and field.meant in refused_paths)
+        return [*refusals, *self.dropped, *misspelt]
 
     @property
     def doubts(self) -> list[InvalidField]:
