@@ -190,34 +190,48 @@ class CorrectTaint(MeantTaint, Edit):
 
 
 class CorrectVolumeNode(Edit):
-    """An edit that replaces a misspelt node in the node affinity of a PersistentVolume."""
+    """An edit that replaces the misspelt nodes in the node affinity of a PersistentVolume."""
 
     code: ClassVar[str] = "correct-volume-node"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
     cost: ClassVar[Cost] = Cost.REPAIRED
     corrects_misspelling: ClassVar[bool] = True
     volume: str
-    wrong: str
-    right: str
+    wrong: tuple[str, ...]
+    """All nodes that the affinity names, none of which exists."""
+    right: tuple[str, ...]
+    """For each of `wrong`, the node that was meant, or the same name if none is similar."""
+
+    @property
+    def _corrections(self) -> dict[str, str]:
+        pairs = zip(self.wrong, self.right, strict=True)
+        return {wrong: right for wrong, right in pairs if wrong != right}
+
+    @property
+    def intended(self) -> str:
+        """The nodes that were meant, as a phrase."""
+        return join_few_names(list(dict.fromkeys(self._corrections.values())))
 
     @property
     def message(self) -> str:
         return (
             f"recreate PersistentVolume {self.volume} and its claim "
-            f"with {self.right} in the node affinity"
+            f"with {self.intended} in the node affinity"
         )
 
     def rows(self, wording: Wording) -> Iterator[Row]:
-        yield volume_affinity_diff(self.volume, (self.wrong,), self.right).row
+        yield volume_affinity_diff(self.volume, self.wrong, self.right).row
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         volume = cluster.snapshot.all(PersistentVolume)[self.volume]
-        correction = CorrectValue("node", self.wrong, self.right, r"nodeAffinity/.+/values/\d+")
-        patch = correction.patch_operations(as_document(volume.spec), "")
-        return cluster.with_objects([replace(volume, spec=apply_patch(volume.spec, patch))])
+        spec = volume.spec
+        for wrong, right in self._corrections.items():
+            correction = CorrectValue("node", wrong, right, r"nodeAffinity/.+/values/\d+")
+            spec = apply_patch(spec, correction.patch_operations(as_document(spec), ""))
+        return cluster.with_objects([replace(volume, spec=spec)])
 
 
-def volume_affinity_diff(volume: str, wrong: tuple[str, ...], right: str) -> Diff:
+def volume_affinity_diff(volume: str, wrong: tuple[str, ...], right: tuple[str, ...]) -> Diff:
     """Return the diff that replaces the `wrong` values in a PersistentVolume's node affinity."""
     path = "spec.nodeAffinity.required.nodeSelectorTerms[*].matchExpressions[*].values"
-    return field_diff(f"PersistentVolume {volume}", path, list(wrong), [right])
+    return field_diff(f"PersistentVolume {volume}", path, list(wrong), list(right))

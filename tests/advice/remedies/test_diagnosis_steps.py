@@ -4,9 +4,9 @@ import pytest
 
 from kschedx.model.cluster.placement import HOSTNAME
 from tests.advice.cards import Card, in_why_and_try, of_new_workload, why
-from tests.advice.objects import with_container
+from tests.advice.objects import attached_disk, claim_volume, with_container
 from tests.questions import answer_to
-from tests.replay.simulate.clusters import deployment, node, stateful_set
+from tests.replay.simulate.clusters import deployment, node, pod, stateful_set
 
 
 def with_gpu(count):
@@ -128,3 +128,21 @@ def test_preferred_anti_affinity_says_that_the_only_running_replica_goes_down():
 
     assert fix.is_complete
     assert "db is down" in fix.text
+
+
+def test_fix_for_a_volume_shows_and_corrects_all_of_its_misspelt_nodes():
+    claim, volume, _ = attached_disk("data")
+    del volume["spec"]["csi"]
+    rule = {"key": HOSTNAME, "operator": "In", "values": ["stroage-east", "zzz", "databse-west"]}
+    affinity = {"required": {"nodeSelectorTerms": [{"matchExpressions": [rule]}]}}
+    volume["spec"] |= {"local": {"path": "/data"}, "nodeAffinity": affinity}
+    waiting = pod("p", "1", volumes=[claim_volume("data")])
+
+    card = why([node("storage-east"), node("database-west"), claim, volume, waiting], "p")
+
+    fix = card.fixes[0]
+    assert "(simulated)" in fix.text
+    for name in ("storage-east", "database-west"):
+        assert name in fix.action
+    for name in rule["values"]:
+        assert name in fix.text

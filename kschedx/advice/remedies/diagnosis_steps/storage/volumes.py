@@ -181,11 +181,14 @@ class VolumeNodeGoneProposer(ClaimProposer):
     diagnosis: VolumeNodeGone
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
-        if not self.diagnosis.may_be_misnamed(evidence):
-            return
-        missing_node = self.diagnosis.nodes[0]
-        if intended_node := likely_intended_node(missing_node, evidence.cluster):
-            yield (CorrectVolumeNode(self.diagnosis.volume, missing_node, intended_node),)
+        if self.diagnosis.may_be_misnamed(evidence) and (edit := self._correction(evidence)):
+            yield (edit,)
+
+    def _correction(self, evidence: Evidence) -> CorrectVolumeNode | None:
+        """Return the edit that writes the nodes which were meant; None if no name is similar."""
+        wrong = self.diagnosis.nodes
+        right = tuple(likely_intended_node(name, evidence.cluster) or name for name in wrong)
+        return CorrectVolumeNode(self.diagnosis.volume, wrong, right) if right != wrong else None
 
     def allows(self, edits: Edits) -> bool:
         """Allow only correcting the node's name, as no other edit lets a node reach the disk."""
@@ -198,15 +201,18 @@ class VolumeNodeGoneProposer(ClaimProposer):
         result = "the pod can reach its volume"
         show_history = checks.node_history(missing_nodes[0])
         if self.diagnosis.may_be_misnamed(evidence):
-            intended_node = likely_intended_node(missing_nodes[0], evidence.cluster)
+            edit = self._correction(evidence)
             yield ManualStep(
                 f"Recreate PersistentVolume {volume} and its claim with "
-                f"{intended_node or 'a real node'} in the node affinity, if the name is wrong",
+                f"{edit.intended if edit else 'a real node'} in the node affinity, "
+                "if the name is wrong",
                 (Row(Label.NOTE, "the volume's path must exist on that node"),),
                 confirm=kubectl("get", "nodes"),
                 look_for="the node that has the disk",
-                diff=volume_affinity_diff(volume, missing_nodes, intended_node or "REAL_NODE"),
-                edits=next(self.edits(evidence), ()),
+                diff=volume_affinity_diff(
+                    volume, missing_nodes, edit.right if edit else ("REAL_NODE",)
+                ),
+                edits=(edit,) if edit else (),
                 result=result,
                 remedy=RemedyKind.CORRECT_VALUE,
             )
@@ -251,7 +257,7 @@ class VolumeUnreachableProposer(ClaimProposer):
             harm = "the data is lost, unless you first set its reclaim policy to Retain"
             diff = None
             if diagnosis.values:
-                diff = volume_affinity_diff(diagnosis.volume, diagnosis.values, "RIGHT_VALUE")
+                diff = volume_affinity_diff(diagnosis.volume, diagnosis.values, ("RIGHT_VALUE",))
             yield ManualStep(
                 f"Recreate PersistentVolume {diagnosis.volume} for the same disk, "
                 "if its node affinity is wrong",
