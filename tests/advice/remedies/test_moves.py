@@ -346,6 +346,7 @@ QUOTA = {
         (stateful_set("kv", "2", "a"), True),
         (changed(stateful_set("kv", "2", "a"), status={"updateRevision": "kv-new"}), False),
         (stateful_set("kv", "2", "", "a", nodeSelector={"kubernetes.io/os": "linux"}), False),
+        (stateful_set("kv", "2", "a")[-1:], False),  # its controller does not exist
         (job_with(), True),
         (job_with(backoffLimit=0), False),
         ([*deployment("web", "2", "a"), QUOTA], False),

@@ -35,6 +35,7 @@ from kschedx.model.cluster.pod_workload import top_controller_key
 from kschedx.model.cluster.quotas import next_quota_refusals
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.admission.admit import Admission
+from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 
 
 class MovablePods(Record, dict=True):
@@ -106,6 +107,17 @@ def _is_not_recreated(view: PodView, _: MovablePods) -> bool:
     return not (kind.recreates_deleted_pods or kind.runs_to_completion)
 
 
+def _has_missing_controller(view: PodView, movable: MovablePods) -> bool:
+    """Return whether the pod's controller is absent, although the objects of its kind were read."""
+    controller = view.pod.metadata.controller
+    if controller is None or controller.kind not in WORKLOADS_BY_NAME:
+        return False
+    kind = WORKLOADS_BY_NAME[controller.kind]
+    snapshot = movable.cluster.snapshot
+    key = f"{view.namespace}/{controller.name}"
+    return snapshot.read(kind, view.namespace) and snapshot.get(kind, key) is None
+
+
 def _is_terminating(view: PodView, _: MovablePods) -> bool:
     return view.terminating
 
@@ -164,6 +176,7 @@ def _would_not_come_back(view: PodView, movable: MovablePods) -> bool:
 
 PROTECTIONS: Final[tuple[Callable[[PodView, MovablePods], bool], ...]] = (
     _is_not_recreated,
+    _has_missing_controller,
     _is_terminating,
     _is_tied_to_its_node,
     _uses_host_path,
