@@ -27,6 +27,8 @@ _MAX_LINES: Final = 36
 """The height that a card should not exceed. The later fixes of a taller card are shortened."""
 _SCREEN_LINES: Final = 40
 """A card that is still taller than this also loses the notes of those fixes, then its timeline."""
+_MAX_LINES_WITH_DIFF: Final = 44
+"""If a card is taller even then, its first fix loses the diff that its commands repeat."""
 _SHORTENED_FIX_LABELS: Final = (Label.RESULT, Label.LASTS, Label.HARM, Label.UNSURE)
 """The labels of the rows that a shortened fix always keeps."""
 _BAR_WIDTH: Final = 20
@@ -86,7 +88,9 @@ def shorten_to_one_screen(card: Card, style: Style) -> Card:
     if to_do.in_full and _height(card, style) > _SCREEN_LINES:  # 0 means that none is shortened
         card = replace(card, what_to_do=replace(to_do, keeps_notes=False))
     if card.timeline and _height(card, style) > _SCREEN_LINES:
-        return replace(card, timeline=())
+        card = replace(card, timeline=())
+    if card.what_to_do and _height(card, style) > _MAX_LINES_WITH_DIFF:
+        card = replace(card, what_to_do=replace(card.what_to_do, keeps_diffs=False))
     return card
 
 
@@ -313,8 +317,19 @@ def _rows_by_fix(shown: Sequence[tuple[int, Fix]], to_do: WhatToDo, page: Page) 
         else:
             # `has_scripts` says whether this subcommand has the option --fix.
             option = f"--fix {number}" if to_do.has_scripts else "--details"
-            rows_by_fix.append(_fix_rows(fix, option, page, is_shortened=is_shortened))
+            rows = _fix_rows(fix, option, page, is_shortened=is_shortened)
+            is_diff_repeated = all(step.command for step in fix.steps)
+            if is_diff_repeated and not to_do.keeps_diffs:
+                rows = list(map(_without_diff, rows))
+            rows_by_fix.append(rows)
     return rows_by_fix
+
+
+def _without_diff(row: Row) -> Row:
+    """Return a row that says how to get its diff, in place of the diff. Other rows stay."""
+    if row.label is not Label.IN_GIT or not row.lines:
+        return row
+    return Row(Label.IN_GIT, "for the change, add --details")
 
 
 def _shortened_rows_with_command(fix: Fix, rows_above: Sequence[Row]) -> list[Row]:

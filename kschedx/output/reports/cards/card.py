@@ -71,6 +71,8 @@ class WhatToDo(Record):
     """On a long card, the number of fixes that keep all their rows; 0 if no fix is shortened."""
     keeps_notes: bool = True
     """Whether a shortened fix keeps its command even if that needs several rows of notes."""
+    keeps_diffs: bool = True
+    """Whether a fix that is shown in full has its diff, although its commands make that change."""
 
     def omitted_fix_sentences(self) -> Iterator[str]:
         """Yield a sentence for each fix that the short answer omits, with the rule behind that."""
