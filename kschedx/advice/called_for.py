@@ -2,7 +2,7 @@
 
 For example, kschedx does not advise buying a node if correcting a misspelt label works. Each public
 function is the condition of one rule in `rules.py`, and returns True if the candidate (a possible
-fix) is to be shown only with --details. `problem.others` holds the candidates to compare it with.
+fix) is to be shown only with --details. `others` holds the candidates to compare it with.
 A condition that concerns only one kind of fix is in that kind's module under `remedies/`.
 
 A candidate is `replayed` if it was simulated, and `complete` if that has shown it to solve the
@@ -10,7 +10,7 @@ whole problem. Its `codes` identify the kinds of its `edits`. `all_edits` also h
 manual step stands for. The "culprit" is the recent change that is to blame for the problem.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.advice.edits.added_nodes import AddNode
@@ -40,7 +40,7 @@ def is_needless_as_waiting_works(candidate: Fix, problem: Problem) -> bool:
     return problem.ends_by_waiting and candidate.is_simulated and not candidate.repairs_cause
 
 
-def uses_reserved_nodes(candidate: Fix, problem: Problem) -> bool:
+def uses_reserved_nodes(candidate: Fix, problem: Problem, others: Sequence[Fix]) -> bool:
     """Return whether the candidate puts the pod on nodes that are reserved for others.
 
     Labelling a tainted node counts too, if another candidate works with labels alone.
@@ -49,7 +49,7 @@ def uses_reserved_nodes(candidate: Fix, problem: Problem) -> bool:
         return True
     bypasses_taint = not {AddToleration.code, RemoveTaint.code}.isdisjoint(candidate.codes)
     labels_tainted_node = bypasses_taint and LabelNode.code in candidate.codes
-    return labels_tainted_node and any(map(_works_with_labels_alone, problem.others))
+    return labels_tainted_node and any(map(_works_with_labels_alone, others))
 
 
 def _works_with_labels_alone(candidate: Fix) -> bool:
@@ -58,7 +58,7 @@ def _works_with_labels_alone(candidate: Fix) -> bool:
     return opens_node and set(candidate.codes) == {LabelNode.code}
 
 
-def ignores_correction(candidate: Fix, problem: Problem) -> bool:
+def ignores_correction(candidate: Fix, problem: Problem, others: Sequence[Fix]) -> bool:
     """Return whether the candidate adds a node or relaxes a rule, although a correction works.
 
     A correction is another candidate that mends a wrong value, or adds a missing toleration or
@@ -72,9 +72,9 @@ def ignores_correction(candidate: Fix, problem: Problem) -> bool:
     if LowerSecurityLevel.code in candidate.codes and has_new_privileges:
         return True
     # Dropping an affinity accepts every value that widening it would.
-    compared = problem.others if DropNodeAffinity.code in candidate.codes else [candidate]
+    compared = others if DropNodeAffinity.code in candidate.codes else [candidate]
     accepts_excluded_value = any(WidenNodeAffinity.code in other.codes for other in compared)
-    for other in problem.others:
+    for other in others:
         if _tolerates_deliberate_taint(other.edits[0], problem):
             continue
         restores_label = other.remedy_kind is RemedyKind.OPEN_NODE and other.repairs_cause
@@ -111,9 +111,9 @@ def _nodes_with_taint(taint: Taint, cluster: ClusterView) -> list[Node]:
     return [view.node for view in cluster.nodes.values() if taint in view.node.spec.taints]
 
 
-def gives_up_change(candidate: Fix, problem: Problem) -> bool:
+def gives_up_change(candidate: Fix, problem: Problem, others: Sequence[Fix]) -> bool:
     """Return whether the candidate undoes the user's change, although another fix makes it work."""
-    working = list(_working_candidates(problem))
+    working = list(_working_candidates(others))
     if isinstance(candidate.edits[0], TakeBack):
         # Only an alternative that costs nothing, and leaves no workload at risk, is better.
         alternatives = (other for other in working if not isinstance(other.edits[0], TakeBack))
@@ -128,19 +128,19 @@ def gives_up_change(candidate: Fix, problem: Problem) -> bool:
     return problem.is_refusal and can_keep_purpose and corrects_mistake(candidate)
 
 
-def gives_up_workload(candidate: Fix, problem: Problem) -> bool:
+def gives_up_workload(candidate: Fix, problem: Problem, others: Sequence[Fix]) -> bool:
     """Return whether the candidate sacrifices the workload, although another fix works.
 
     Examples are removing the workload, and taking its pods off the host network.
     """
     if not any(edit.defeats_workload for edit in candidate.all_edits):
         return False
-    for other in _working_candidates(problem):
+    for other in _working_candidates(others):
         if not any(edit.defeats_workload for edit in other.edits):
             return True
     return False
 
 
-def _working_candidates(problem: Problem) -> Iterator[Fix]:
+def _working_candidates(others: Sequence[Fix]) -> Iterator[Fix]:
     """Yield the candidates that solve the whole problem, and have broken no rule so far."""
-    return (other for other in problem.others if other.solves_problem and not other.rule)
+    return (other for other in others if other.solves_problem and not other.rule)

@@ -7,11 +7,9 @@ rule reads `ends_by_waiting` to hold back fixes for a problem that goes away by 
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from kschedx.advice.edits.priority import RaisePriority
-from kschedx.advice.fix import Fix
 from kschedx.base.record import Record
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.model.api.meta import Object
@@ -73,8 +71,6 @@ class Problem(Record, kw_only=True):
     """Whether the problem is with nodes and pods that `check --no-cluster` has made up."""
     asked_priority: RaisePriority | None = None
     """The priority that `kschedx preempt` has found, or was asked about."""
-    others: Sequence[Fix] = ()
-    """All simulated candidates that no rule has dropped so far."""
 
     @property
     def is_daemon_without_room(self) -> bool:

@@ -3,7 +3,7 @@
 A fix can work in a simulation and still be bad advice, such as buying a node when a misspelt label
 could be corrected. Each entry of `FIX_RULES` has a name, a reason for the user, and a condition
 that is true if a candidate breaks the rule. Such a candidate is dropped, or with `keeps_detail`
-shown only with --details. A condition finds the competing candidates in `problem.others`.
+shown only with --details. A condition finds the competing candidates in `others`.
 
 A candidate is `replayed` if it was simulated. It is `complete` if it solves the whole problem, and
 `is_partial` if it is shown not to. Its `rule` is empty unless it breaks one. `corrects_mistake`
@@ -11,6 +11,7 @@ holds if it corrects the user's planned change itself, and `corrects_misspelling
 corrects a wrong value. `problem.asked_priority` is the edit that `kschedx preempt` is about.
 """
 
+from collections.abc import Sequence
 from functools import partial
 from typing import Final
 
@@ -77,7 +78,7 @@ _MANY_WORKLOADS: Final = 8
 """A fix that leaves this many workloads with the same risk is partial, even if none is better."""
 
 
-def _helps_only_some(candidate: Fix, problem: Problem) -> bool:
+def _helps_only_some(candidate: Fix, problem: Problem, others: Sequence[Fix]) -> bool:
     """Return whether the candidate leaves pods or workloads with the problem.
 
     Unless it leaves very many, that counts only if another candidate solves the whole problem.
@@ -85,7 +86,7 @@ def _helps_only_some(candidate: Fix, problem: Problem) -> bool:
     if candidate.trial.still_at_risk >= _MANY_WORKLOADS:
         return True
     is_asked_for = candidate.edits == (problem.asked_priority,)
-    working = [other for other in problem.others if other.solves_problem and not other.rule]
+    working = [other for other in others if other.solves_problem and not other.rule]
     if candidate.trial.still_at_risk:
         for other in working:
             is_kind_as_good = other.remedy_kind <= candidate.remedy_kind  # lower is preferred
@@ -116,11 +117,11 @@ def _runs_exclusive_app_twice(candidate: Fix, problem: Problem) -> bool:
     return False
 
 
-def _repeats_correction(candidate: Fix, problem: Problem) -> bool:
+def _repeats_correction(candidate: Fix, problem: Problem, others: Sequence[Fix]) -> bool:
     """Return whether the candidate is a correction, and another corrects the change itself."""
     if corrects_mistake(candidate):
         return False
-    corrections = [other for other in problem.others if corrects_mistake(other)]
+    corrections = [other for other in others if corrects_mistake(other)]
     if any(_repeats_patches(candidate, correction) for correction in corrections):
         return True
     corrects = any(edit.corrects_misspelling for edit in candidate.edits)
@@ -143,12 +144,12 @@ def _written_fields(step: Step) -> tuple[object, ...]:
     return target, {operation["path"]: operation.get("value") for operation in writes}
 
 
-def _works_around_mistake(candidate: Fix, problem: Problem) -> bool:
+def _works_around_mistake(candidate: Fix, problem: Problem, others: Sequence[Fix]) -> bool:
     """Return whether the candidate accommodates a wrong value that another fix corrects.
 
     An example is giving a node the misspelt label that the pod selects.
     """
-    for other in problem.others:
+    for other in others:
         is_correction = (
             other.solves_problem
             and other.edits[0].corrects_misspelling
@@ -178,9 +179,9 @@ def _only_inspects_refusal(candidate: Fix, problem: Problem) -> bool:
     return problem.is_refusal and step is not None and not step.changes
 
 
-def has_needless_edit(candidate: Fix, problem: Problem) -> bool:
+def has_needless_edit(candidate: Fix, problem: Problem, others: Sequence[Fix]) -> bool:
     """Return whether another candidate is as good with only some of this candidate's edits."""
-    for other in problem.others:
+    for other in others:
         if len(other.edits) >= len(candidate.edits):
             continue
         is_subset = set(other.edits) < set(candidate.edits)
@@ -190,7 +191,7 @@ def has_needless_edit(candidate: Fix, problem: Problem) -> bool:
     return False
 
 
-def _is_mildest_raised_limit(candidate: Fix, problem: Problem) -> bool:
+def _is_mildest_raised_limit(candidate: Fix, problem: Problem, others: Sequence[Fix]) -> bool:
     """Return whether the candidate raises the limit that is the cause, and no repair is milder.
 
     Users raise a full quota anyway, so they need to see the harm of that.
@@ -201,12 +202,12 @@ def _is_mildest_raised_limit(candidate: Fix, problem: Problem) -> bool:
     losses = losses_of(candidate, problem)
     return not any(
         other.solves_problem and other.repairs_cause and losses_of(other, problem) < losses
-        for other in problem.others
+        for other in others
         if not other.rule
     )
 
 
-def _is_last_resort(candidate: Fix, problem: Problem) -> bool:
+def _is_last_resort(candidate: Fix, problem: Problem, others: Sequence[Fix]) -> bool:
     """Return whether the candidate leaves a workload short of pods, or loses data.
 
     Downtime counts too, if the simulation could not tell whether the candidate helps.
@@ -217,7 +218,7 @@ def _is_last_resort(candidate: Fix, problem: Problem) -> bool:
         return False
     if corrects_mistake(candidate) or candidate.edits == (problem.asked_priority,):
         return False
-    if _is_mildest_raised_limit(candidate, problem):
+    if _is_mildest_raised_limit(candidate, problem, others):
         return False
     losses = losses_of(candidate, problem)
     kind = candidate.remedy_kind
@@ -227,7 +228,7 @@ def _is_last_resort(candidate: Fix, problem: Problem) -> bool:
     # Harm that happens anyway is excused, unless more of the same remedy prevents it.
     same_remedies = (
         other
-        for other in problem.others
+        for other in others
         if other.solves_problem and set(other.codes) == set(candidate.codes)
     )
     is_avoidable = any(not (other.rule or other.losses().short) for other in same_remedies)
@@ -312,13 +313,13 @@ FIX_RULES: Final = (
     _before_simulation(
         "reserved-nodes",
         "It uses nodes that are reserved for others.",
-        called_for.uses_reserved_nodes,
+        is_outdone=called_for.uses_reserved_nodes,
         keeps_detail=True,
     ),
     FixRule(
         "request-can-be-met",
         "It takes over a quarter from a request that is not new, and that a node can hold.",
-        cuts_request_that_can_be_met,
+        is_outdone=cuts_request_that_can_be_met,
         keeps_detail=True,
     ),
     _before_simulation(
@@ -336,13 +337,13 @@ FIX_RULES: Final = (
     _before_simulation(
         "correction-works",
         "It buys a machine or drops a rule, although a name, label or toleration can be corrected.",
-        called_for.ignores_correction,
+        is_outdone=called_for.ignores_correction,
         keeps_detail=True,
     ),
     _before_simulation(
         "pool-can-grow",
         "It sends the pod to other nodes, although a higher limit lets its own pool grow.",
-        bypasses_pool_that_can_grow,
+        is_outdone=bypasses_pool_that_can_grow,
         keeps_detail=True,
     ),
     _before_simulation(
@@ -360,7 +361,7 @@ FIX_RULES: Final = (
     _before_simulation(
         "blocks-itself",
         "It buys a machine for a rollout that its own host port or volume blocks.",
-        buys_machine_for_surge,
+        is_outdone=buys_machine_for_surge,
         keeps_detail=True,
     ),
     _before_simulation(
@@ -378,13 +379,13 @@ FIX_RULES: Final = (
     FixRule(
         "gives-up-the-workload",
         "It parks the rollout, or takes the workload or its network away, although a fix works.",
-        called_for.gives_up_workload,
+        is_outdone=called_for.gives_up_workload,
         keeps_detail=True,
     ),
     FixRule(
         "change-can-work",
         "It takes the change back, although another fix makes it work.",
-        called_for.gives_up_change,
+        is_outdone=called_for.gives_up_change,
         keeps_detail=True,
     ),
     FixRule(
@@ -404,7 +405,12 @@ FIX_RULES: Final = (
     # Law 1: the fix is for the risk that the answer's verdict names.
     LESSER_RISK,
     # Law 2: the fix solves the whole problem.
-    FixRule("whole", "It helps only some pods or workloads.", _helps_only_some, keeps_detail=True),
+    FixRule(
+        "whole",
+        "It helps only some pods or workloads.",
+        is_outdone=_helps_only_some,
+        keeps_detail=True,
+    ),
     # Law 3: the fix works as it is printed.
     _before_simulation(
         "not-provable", "The input lacks the fields that would prove it.", conditions.is_unprovable
@@ -444,10 +450,16 @@ FIX_RULES: Final = (
     _before_simulation(
         "copies-what-works",
         "It changes nodes or adds a toleration, although a value can be corrected.",
-        _works_around_mistake,
+        is_outdone=_works_around_mistake,
     ),
-    FixRule("same-result", "Another fix gives the template the same values.", repeats_other_fix),
-    FixRule("corrected-in-change", "The change itself can be corrected.", _repeats_correction),
+    FixRule(
+        "same-result",
+        "Another fix gives the template the same values.",
+        is_outdone=repeats_other_fix,
+    ),
+    FixRule(
+        "corrected-in-change", "The change itself can be corrected.", is_outdone=_repeats_correction
+    ),
     # Law 7: a change that the API server refuses gets a real fix, like any other problem.
     FixRule(
         "answers-a-refusal",
@@ -455,11 +467,11 @@ FIX_RULES: Final = (
         _only_inspects_refusal,
     ),
     # The fix must be worth one of the few places in the answer.
-    FixRule("needless-edit", "A part of it is enough.", has_needless_edit),
+    FixRule("needless-edit", "A part of it is enough.", is_outdone=has_needless_edit),
     FixRule(
         "last-resort",
         "It leaves a workload short of pods, loses data, or causes downtime and may not help.",
-        _is_last_resort,
+        is_outdone=_is_last_resort,
         keeps_detail=True,
     ),
     NO_BETTER,

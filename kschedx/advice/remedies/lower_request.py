@@ -10,7 +10,7 @@ keep what the workload ran with.
 that the measured use justifies.
 
 A quota's refusal has a `need`, the amount that one pod takes, only if the quota is full. Otherwise
-the pod lacks a required field. `Problem.others` are the competing fixes for the same problem.
+the pod lacks a required field.
 """
 
 from collections.abc import Iterator, Sequence
@@ -304,7 +304,7 @@ def _facts_for_edited_workload(candidate: Fix, problem: Problem) -> Problem | No
     return replace(problem, culprit=None, template_before_change=stored.template)
 
 
-def cuts_request_that_can_be_met(candidate: Fix, problem: Problem) -> bool:
+def cuts_request_that_can_be_met(candidate: Fix, problem: Problem, others: Sequence[Fix]) -> bool:
     """Return whether a fix takes over a quarter from a request that a node could meet.
 
     A cut does not count if the workload is new, if the fix repairs the proved cause, if the metrics
@@ -317,7 +317,7 @@ def cuts_request_that_can_be_met(candidate: Fix, problem: Problem) -> bool:
         return False  # there is neither a Pending pod nor a full quota to judge by
 
     # If waiting is among the fixes, a new node may be large enough, so no request is too large.
-    node_may_come = any(other.remedy_kind is RemedyKind.WAIT for other in facts.others)
+    node_may_come = any(other.remedy_kind is RemedyKind.WAIT for other in others)
     too_large_for_any_node: frozenset[str] = frozenset()
     if facts.evidence and not node_may_come:
         too_large_for_any_node = facts.evidence.oversized_resources

@@ -8,7 +8,7 @@ Changes of other objects are put back by `take_back_culprit.py` after they were 
 `corrections` before they are made.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any, ClassVar, Final, cast
 
 from kschedx.advice.edits.edit import Edit, Edits, PodEdit, Wording, apply_to_workload
@@ -172,7 +172,7 @@ def _normalize(template: PodTemplate) -> PodTemplate:
     return replace(template, spec=replace(spec, tolerations=tuple(sorted(tolerations, key=repr))))
 
 
-def repeats_other_fix(candidate: Fix, problem: Problem) -> bool:
+def repeats_other_fix(candidate: Fix, problem: Problem, others: Sequence[Fix]) -> bool:
     """Return whether another working fix yields the same template, and is better described.
 
     That can be so for a fix that puts fields back, or that guesses a request which is in fact the
@@ -183,7 +183,7 @@ def repeats_other_fix(candidate: Fix, problem: Problem) -> bool:
     if workload is None or not (is_guess or PutFieldsBack.code in candidate.codes):
         return False
     template = _template_after(candidate.edits, workload)
-    for other in problem.others:
+    for other in others:
         if other.edits == candidate.edits or not _are_all_pod_edits(other.edits):
             continue
         if is_guess and (_guesses_request(other) or PutFieldsBack.code in other.codes):

@@ -9,7 +9,7 @@ matches the rule, if the workload's own change has added it, or if the cloud has
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
 from kschedx.advice.edits.accept_new_pool import AcceptNewPool
@@ -130,7 +130,7 @@ def drops_rule_that_a_node_meets(candidate: Fix, problem: Problem) -> bool:
     return any(affinity.matches(node) for node in evidence.cluster.nodes.values())
 
 
-def bypasses_pool_that_can_grow(candidate: Fix, problem: Problem) -> bool:
+def bypasses_pool_that_can_grow(candidate: Fix, problem: Problem, others: Sequence[Fix]) -> bool:
     """Return whether a fix sends the pod to other nodes, although its own node pool can grow.
 
     The pool can grow if another fix, which raises a limit, solves the problem.
@@ -140,7 +140,7 @@ def bypasses_pool_that_can_grow(candidate: Fix, problem: Problem) -> bool:
     )
     if not opens_other_nodes or candidate.repairs_cause or takes_back_culprit(candidate, problem):
         return False
-    repairs = (other for other in problem.others if other.solves_problem and other.repairs_cause)
+    repairs = (other for other in others if other.solves_problem and other.repairs_cause)
     return any(repair.remedy_kind is RemedyKind.RAISE_LIMIT for repair in repairs)
 
 

@@ -5,7 +5,7 @@ only moves it from the card, which is the short answer, to the output of --detai
 the rules that the searches apply themselves. Most others are in `advice/rules.py`.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Final
 
 from kschedx.advice.fix import Fix, Relation
@@ -21,14 +21,20 @@ class FixRule(Record):
     reason: str
     """A sentence for users, which --details and docs/fixes.md print."""
     is_broken: Callable[[Fix, Problem], bool] = lambda *_: False
-    """Returns whether a candidate breaks the rule. By default, other code has to decide that."""
+    """The condition of a rule that judges a fix by itself."""
+    is_outdone: Callable[[Fix, Problem, Sequence[Fix]], bool] = lambda *_: False
+    """The condition of a rule that also gets the competing fixes, which no rule has dropped yet."""
     needs_simulation: bool = True
-    """Whether `is_broken` can be asked only after the candidate has been simulated."""
+    """Whether the condition can be asked only after the candidate has been simulated."""
     keeps_detail: bool = False
     """Whether the candidate stays a fix for --details, and for a card that has nothing better."""
 
+    def rejects(self, fix: Fix, problem: Problem, others: Sequence[Fix] = ()) -> bool:
+        """Return whether the fix breaks the rule; False for a rule without a condition."""
+        return self.is_broken(fix, problem) or self.is_outdone(fix, problem, others)
 
-# These rules have no `is_broken`, apart from the last. The searches for fixes, and the code that
+
+# These rules have no condition, apart from the last. The searches for fixes, and the code that
 # selects the fixes for the card, name the rule when they reject a candidate.
 DOES_NOT_HELP: Final = FixRule(
     "does-not-help", "No simulation has shown that it solves the problem."

@@ -59,11 +59,10 @@ class Review:
         `known` are the candidates that have worked so far. With `with_details`, a candidate that
         only --details would show is still worth simulating.
         """
-        problem = replace(self.problem, others=known)
         for rule in self.rules:
             if rule.needs_simulation or (rule.keeps_detail and with_details):
                 continue
-            if rule.is_broken(candidate, problem):
+            if rule.rejects(candidate, self.problem, known):
                 self.reject(candidate, rule)
                 return False
         return True
@@ -75,7 +74,7 @@ class Review:
     def would_show(self, candidate: Fix) -> bool:
         """Return False if a rule moves the candidate to --details, as far as is known yet."""
         rules = (rule for rule in self.rules if rule.keeps_detail)
-        return not any(rule.is_broken(candidate, self.problem) for rule in rules)
+        return not any(rule.rejects(candidate, self.problem) for rule in rules)
 
     def apply_rules(self, simulated: Iterable[Fix]) -> list[Fix]:
         """Return the simulated candidates that no rule drops.
@@ -86,10 +85,9 @@ class Review:
         for rule in self.rules:
             if not (rule.needs_simulation or rule.keeps_detail):
                 continue  # `is_worth_simulating` applies this rule.
-            problem = replace(self.problem, others=kept)
-            kept = []
-            for candidate in problem.others:
-                if not rule.is_broken(candidate, problem):
+            others, kept = kept, []
+            for candidate in others:
+                if not rule.rejects(candidate, self.problem, others):
                     kept.append(candidate)
                 elif rule.keeps_detail:
                     kept.append(replace(candidate, rule=candidate.rule or rule.name))

@@ -7,7 +7,7 @@ rollout creates its pods one after the other, so it is simulated again with more
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
 from kschedx.advice.edits.added_nodes import AddNode
@@ -88,7 +88,7 @@ def propose_nodes_before_change(goal: GoalSearch) -> Iterator[ProposedEdits]:
         yield ProposedEdits(search.find_moves(at_any_price=True), is_exact=True)
 
 
-def buys_machine_for_surge(candidate: Fix, problem: Problem) -> bool:
+def buys_machine_for_surge(candidate: Fix, problem: Problem, others: Sequence[Fix]) -> bool:
     """Return whether the fix adds a node for a rollout that its own host port or volume blocks.
 
     That counts only if another rollout strategy works, and no other workload is to blame.
@@ -98,8 +98,7 @@ def buys_machine_for_surge(candidate: Fix, problem: Problem) -> bool:
         return False
     rejections = evidence.remaining_groups
     has_strategy_fix = any(
-        other.solves_problem and other.remedy_kind is RemedyKind.STRATEGY
-        for other in problem.others
+        other.solves_problem and other.remedy_kind is RemedyKind.STRATEGY for other in others
     )
     return (
         has_strategy_fix
