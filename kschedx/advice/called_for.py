@@ -35,9 +35,11 @@ _CORRECTIONS: Final = (RemedyKind.CORRECT_VALUE, RemedyKind.ADD_TOLERATION)
 def is_needless_as_waiting_works(candidate: Fix, problem: Problem) -> bool:
     """Return whether the candidate is unnecessary, because the problem ends by itself.
 
-    That holds only for simulated candidates that do not repair the cause.
+    That holds only for simulated candidates that do not repair the cause. A user who asks about a
+    priority does not want to wait.
     """
-    return problem.ends_by_waiting and candidate.is_simulated and not candidate.repairs_cause
+    can_wait = problem.ends_by_waiting and not problem.asked_priority
+    return can_wait and candidate.is_simulated and not candidate.repairs_cause
 
 
 def uses_reserved_nodes(candidate: Fix, problem: Problem, others: Sequence[Fix]) -> bool:

@@ -1,8 +1,9 @@
-"""The facts about a problem by which possible fixes (candidates) are judged and ordered.
+"""`Problem`: what is wrong, in the same form for every command.
 
-The problem may be a pod that is Pending now, or a risk of a change that the user plans. Every
-command fills in the same `Problem`, so that one set of rules serves them all. For example, a
-rule reads `ends_by_waiting` to hold back fixes for a problem that goes away by itself.
+The problem may be a pod that is Pending now, or a risk of a change that the user plans. A foreseen
+problem is the one that `kschedx why` would find after that change, so one set of remedies, rules
+and orders serves both. A problem never changes, and knows no fix: what has been tried belongs to
+the searches in `advice/searches`.
 """
 
 from __future__ import annotations
@@ -37,40 +38,75 @@ def is_in_rollout(item: Object | None, snapshot: Snapshot) -> bool:
     )
 
 
+class UserChange(Record, kw_only=True):
+    """What the user's planned change means for the workload that has the problem."""
+
+    template_before: PodTemplate | None = None
+    """The workload's template in the cluster, before the change; None if it has none."""
+    creates_workload: bool = False
+    is_refused: bool = False
+    """Whether the API server refuses the change."""
+    assumes_cluster: bool = False
+    """Whether it is made in a cluster whose nodes and pods `check --no-cluster` has made up."""
+
+
 class Problem(Record, kw_only=True):
-    """What is known about one problem. A fact that does not apply is None, False or empty."""
+    """What is wrong. A fact that does not apply, or that no rule may use, is None or False."""
 
     cluster: ClusterView | None = None
+    """The cluster in which a fix is made. If the whole change is simulated, that is before it."""
     pod: Pod | None = None
     """The pod that needs a node, or that is refused. It may be yet to be created."""
-    evidence: Evidence | None = None
-    """What the scheduler does with `pod`, in the cluster now or in the simulation of a change."""
     workload: Workload | None = None
     """The pod's workload, as the user's change leaves it."""
-    template_before_change: PodTemplate | None = None
-    """The workload's template in the cluster, if the user's change writes another."""
-    is_new_workload: bool = False
-    """Whether the user's change creates the workload."""
+    change: UserChange | None = None
+    """The planned change that would cause the problem; None if the problem exists now."""
+    asked_priority: RaisePriority | None = None
+    """The priority that `kschedx preempt` has found, or was asked about."""
+
+    # Why it happens.
+    investigation: Investigation | None = None
+    """The diagnosis of the pod that waits, in the cluster now or in the one after `change`."""
     culprit: Culprit | None = None
     """The recent changes that are to blame for the problem."""
-    investigation: Investigation | None = None
-    """The diagnosis of a pod that waits in the cluster now."""
     has_outdated_template: bool = False
     """Whether the waiting pod was made from an earlier template, and does not get a later one."""
-    ends_by_waiting: bool = False
-    """Whether all pods get nodes if nobody acts, without an eviction."""
     waits_for_old_pods: bool = False
     """Whether a rollout is stuck because its new pod does not fit beside the old ones."""
     exceeds_quota: bool = False
     """Whether a quota refuses the pod, although other pods of its workload run."""
+
+    # What becomes of it.
+    ends_by_waiting: bool = False
+    """Whether all pods get nodes if nobody acts, without an eviction."""
     can_be_repeated: bool = False
     """Whether a rollout or a drain has led to the problem, so that the next one can test a fix."""
-    is_refusal: bool = False
-    """Whether the API server refuses the user's change."""
-    is_cluster_assumed: bool = False
-    """Whether the problem is with nodes and pods that `check --no-cluster` has made up."""
-    asked_priority: RaisePriority | None = None
-    """The priority that `kschedx preempt` has found, or was asked about."""
+
+    @property
+    def is_foreseen(self) -> bool:
+        """Whether the problem has not happened yet, so that nobody can look at the pod or wait."""
+        return self.change is not None
+
+    @property
+    def evidence(self) -> Evidence | None:
+        """What the scheduler does with the pod that waits."""
+        return self.investigation.evidence if self.investigation else None
+
+    @property
+    def template_before_change(self) -> PodTemplate | None:
+        return self.change.template_before if self.change else None
+
+    @property
+    def is_new_workload(self) -> bool:
+        return self.change is not None and self.change.creates_workload
+
+    @property
+    def is_refusal(self) -> bool:
+        return self.change is not None and self.change.is_refused
+
+    @property
+    def is_cluster_assumed(self) -> bool:
+        return self.change is not None and self.change.assumes_cluster
 
     @property
     def is_daemon_without_room(self) -> bool:

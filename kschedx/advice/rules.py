@@ -97,7 +97,7 @@ def _helps_only_some(candidate: Fix, problem: Problem, others: Sequence[Fix]) ->
 
 def _depends_on_unknown_field(candidate: Fix, problem: Problem) -> bool:
     """Return whether a field that the input lacks could keep the candidate from working."""
-    evidence = problem.investigation.evidence if problem.investigation else None
+    evidence = None if problem.is_foreseen else problem.evidence
     if evidence is None or not evidence.snapshot.unknown:
         return False
     return not is_certain(candidate, evidence)

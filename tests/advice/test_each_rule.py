@@ -18,7 +18,7 @@ from kschedx.advice.edits.workloads import SetStrategy
 from kschedx.advice.fix import Fix, FixContext
 from kschedx.advice.fixes import Fixes
 from kschedx.advice.pipeline import KnownFixes, advise
-from kschedx.advice.problem import Problem
+from kschedx.advice.problem import Problem, UserChange
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.rules import FIX_RULES
 from kschedx.advice.trial import Proof
@@ -140,7 +140,7 @@ CASES = {
         recorded("kueue/12-admitted-without-nodes"), "drop-node-selector", DETAILS
     ),
     "assumed-cluster": Case(
-        beside_new_node(Fix((Uncordon("n1"),)), is_cluster_assumed=True), "uncordon"
+        beside_new_node(Fix((Uncordon("n1"),)), change=UserChange(assumes_cluster=True)), "uncordon"
     ),
     "priority-not-called-for": Case(
         beside_new_node(
@@ -199,7 +199,8 @@ CASES = {
     "same-result": Case(cell("why", "lost-toleration.recreate"), "put-fields-back"),
     "corrected-in-change": Case(cell("try", "selector-typo.cronjob"), "correct-node-label"),
     "answers-a-refusal": Case(
-        lambda: advise(KnownFixes([LOOK], Problem(is_refusal=True))), "manual-step"
+        lambda: advise(KnownFixes([LOOK], Problem(change=UserChange(is_refused=True)))),
+        "manual-step",
     ),
     "needless-edit": Case(
         recorded("reports/surge-pod-anti-affinity-on-one-node"), "prefer-anti-affinity+set-strategy"

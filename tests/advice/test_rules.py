@@ -16,7 +16,7 @@ from kschedx.advice.edits.rollback import ScaleBack
 from kschedx.advice.edits.workloads import RaiseQuota, SetStrategy
 from kschedx.advice.fix import Fix, Relation
 from kschedx.advice.order import sort_candidates
-from kschedx.advice.problem import Problem
+from kschedx.advice.problem import Problem, UserChange
 from kschedx.advice.remedy_kinds import RemedyKind as Kind
 from kschedx.advice.rules import FIX_RULES, REASON_BY_RULE
 from kschedx.advice.trial import Proof, Trial
@@ -146,7 +146,7 @@ def test_node_gets_no_label_for_a_misspelt_value():
 def test_refusal_is_not_answered_with_another_command():
     look = Fix.of_manual_step(ManualStep("Look at the pods", changes=False))
 
-    assert rule_against(look, Problem(is_refusal=True)) == "answers-a-refusal"
+    assert rule_against(look, Problem(change=UserChange(is_refused=True))) == "answers-a-refusal"
     assert rule_against(look) == ""
 
 
@@ -181,7 +181,9 @@ def moves(*ways):
 OVER_QUOTA = replace(PLAIN, exceeds_quota=True)
 RAISED = replace(
     OVER_QUOTA,
-    template_before_change=workload(cluster(deployment("web", "2")), "deploy/web").template,
+    change=UserChange(
+        template_before=workload(cluster(deployment("web", "2")), "deploy/web").template
+    ),
 )
 REMEDIES = {
     "slight cut": (cut(3000), OVER_QUOTA, ""),

@@ -83,8 +83,8 @@ def _for_full_cluster(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]
 
 def _for_too_few_domains(search: RemedySearch) -> Iterator[Proposal]:
     """Yield a scale-down to one replica per node or zone, if an anti-affinity stops a rollout."""
-    workload = search.workload
-    diagnosis = search.investigation.diagnosis if search.investigation else None
+    workload = search.problem.workload
+    diagnosis = search.problem.investigation.diagnosis if search.problem.investigation else None
     if (
         not (isinstance(workload, Rollable) and search.has_old_pods_in_the_way)
         or workload.has_ordinals

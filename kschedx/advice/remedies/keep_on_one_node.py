@@ -17,7 +17,7 @@ from kschedx.model.api.workloads.rollable import Rollable
 
 
 def _for_attached_volume(search: RemedySearch) -> Iterator[Proposal]:
-    workload = search.workload
+    workload = search.problem.workload
     if not (isinstance(workload, Rollable) and workload.selector and search.waits_for_volume):
         return
     affinity_edit = KeepOnOneNode(tuple(sorted(workload.selector.match_labels.items())))

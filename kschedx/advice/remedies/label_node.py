@@ -107,8 +107,8 @@ def _label_for_all_waiting_pods(search: RemedySearch) -> Iterator[Proposal]:
     The new fix labels one node for each value. It is yielded only if it works and does no more
     harm than the fix that it replaces.
     """
-    evidence = search.evidence
-    if evidence is None or search.outcomes is None or search.waiting_is_enough:
+    evidence = search.problem.evidence
+    if evidence is None or search.outcomes is None or search.problem.ends_by_waiting:
         return
     for fix in list(search.fixes):
         edit = fix.edits[0]

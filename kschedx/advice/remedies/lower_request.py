@@ -33,7 +33,7 @@ from kschedx.advice.edits.resources import (
 )
 from kschedx.advice.edits.workloads import SetStrategy
 from kschedx.advice.fix import Fix
-from kschedx.advice.problem import Problem
+from kschedx.advice.problem import Problem, UserChange
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedies.set_resources import refused_container
 from kschedx.advice.remedy_kinds import RemedyKind
@@ -290,8 +290,8 @@ def lower_request_without_surge(
     return cut, SetStrategy(key_of(workload), max_surge=0, max_unavailable=max_unavailable)
 
 
-def _facts_for_edited_workload(candidate: Fix, problem: Problem) -> Problem | None:
-    """Return the problem's facts, with the history of the workload that the fix edits.
+def _problem_of_edited_workload(candidate: Fix, problem: Problem) -> Problem | None:
+    """Return the problem, with the history of the workload that the fix edits.
 
     A fix may edit another workload of the user's change than the one at risk. Return None if the
     change creates that other workload, which then has no history.
@@ -301,7 +301,8 @@ def _facts_for_edited_workload(candidate: Fix, problem: Problem) -> Problem | No
     stored = stored_workload(candidate.other_workload, problem.cluster.snapshot)
     if stored is None:
         return None
-    return replace(problem, culprit=None, template_before_change=stored.template)
+    change = replace(problem.change or UserChange(), template_before=stored.template)
+    return replace(problem, culprit=None, change=change)
 
 
 def cuts_request_that_can_be_met(candidate: Fix, problem: Problem, others: Sequence[Fix]) -> bool:
@@ -310,23 +311,23 @@ def cuts_request_that_can_be_met(candidate: Fix, problem: Problem, others: Seque
     A cut does not count if the workload is new, if the fix repairs the proved cause, if the metrics
     show that the amount is unused, or if the workload keeps the request that it ran with.
     """
-    facts = _facts_for_edited_workload(candidate, problem)
-    if facts is None or facts.is_new_workload or candidate.repairs_cause:
+    edited = _problem_of_edited_workload(candidate, problem)
+    if edited is None or edited.is_new_workload or candidate.repairs_cause:
         return False
-    if not (facts.evidence or facts.exceeds_quota):
+    if not (edited.evidence or edited.exceeds_quota):
         return False  # there is neither a Pending pod nor a full quota to judge by
 
     # If waiting is among the fixes, a new node may be large enough, so no request is too large.
     node_may_come = any(other.remedy_kind is RemedyKind.WAIT for other in others)
     too_large_for_any_node: frozenset[str] = frozenset()
-    if facts.evidence and not node_may_come:
-        too_large_for_any_node = facts.evidence.oversized_resources
+    if edited.evidence and not node_may_come:
+        too_large_for_any_node = edited.evidence.oversized_resources
     for edit in candidate.edits:
         if not isinstance(edit, LowerAmount) or edit.remedy is not RemedyKind.REQUEST_MUCH_LOWER:
             continue
         if isinstance(edit, LowerRequest) and edit.is_unused:
             continue
-        if edit.resource not in too_large_for_any_node and not _keeps_earlier_request(edit, facts):
+        if edit.resource not in too_large_for_any_node and not _keeps_earlier_request(edit, edited):
             return True
     return False
 
@@ -372,12 +373,12 @@ def cuts_request_without_metrics(candidate: Fix, problem: Problem) -> bool:
     cluster = problem.cluster
     if not (pod and cluster and have_metrics_failed(cluster.snapshot)):
         return False
-    facts = _facts_for_edited_workload(candidate, problem)
-    if facts is None:
+    edited = _problem_of_edited_workload(candidate, problem)
+    if edited is None:
         return False
     cuts = (edit for edit in candidate.all_edits if isinstance(edit, LowerAmount))
     is_guess = any(
-        cut.resource in MEASURED_RESOURCES and not _keeps_earlier_request(cut, facts)
+        cut.resource in MEASURED_RESOURCES and not _keeps_earlier_request(cut, edited)
         for cut in cuts
         if not isinstance(cut, LowerOverhead)
     )

@@ -85,7 +85,7 @@ class PutFieldsBack(PodEdit):
 
 def _propose(search: RemedySearch) -> Iterator[Proposal]:
     """Yield an edit that restores each changed field by itself, and then all of them together."""
-    workload = search.workload
+    workload = search.problem.workload
     earlier = search.problem.earlier_template
     if workload is None or earlier is None or not earlier.spec.containers:
         return
@@ -102,7 +102,7 @@ def _propose(search: RemedySearch) -> Iterator[Proposal]:
         field_edits = [PutFieldsBack(tuple(changed), earlier.spec)] if changed else []
         choices.append((*field_edits, *cuts))
 
-    investigation = search.investigation
+    investigation = search.problem.investigation
     diagnosis_edits = proposals_for(investigation).edits if investigation else ()
     templates_of_diagnosis = [
         _template_after(edits, workload) for edits in diagnosis_edits if _are_all_pod_edits(edits)
@@ -113,7 +113,7 @@ def _propose(search: RemedySearch) -> Iterator[Proposal]:
             return  # the diagnosis proposes the same template, with a more specific description
         # If the edits undo the whole change, the user can as well roll it back, or not make it.
         # `is_foreseen` means that the change is only planned.
-        can_drop_change = search.is_foreseen or isinstance(workload, Rollable)
+        can_drop_change = search.problem.is_foreseen or isinstance(workload, Rollable)
         if not (can_drop_change and template == _normalize(earlier)):
             yield ProposedEdits(edits, is_exact=True)
         # By now the caller has simulated the trial. If it worked, it is among the fixes.

@@ -72,7 +72,7 @@ def _outrank_competitors(search: RemedySearch) -> Iterator[Proposal]:
     the place next.
     """
     takers = pods_in_its_place(search.problem)
-    if not (takers and search.is_foreseen):
+    if not (takers and search.problem.is_foreseen):
         return
     cluster = search.cluster
     nodes = TargetPools(search.pod, cluster).open_nodes
@@ -100,8 +100,12 @@ def _use_diagnosed_priority(search: RemedySearch) -> Iterator[Proposal]:
 
     The answer's Preemption row names that priority, so the fix must name the same one.
     """
-    investigation = search.investigation
-    if search.is_foreseen or search.waiting_is_enough or search.problem.asked_priority:
+    investigation = search.problem.investigation
+    if (
+        search.problem.is_foreseen
+        or search.problem.ends_by_waiting
+        or search.problem.asked_priority
+    ):
         return
     if investigation is None or search.outcomes is None or investigation.helpful_priority is None:
         return

@@ -51,7 +51,7 @@ def propose_recreating_job(evidence: Evidence, scheduler: Scheduler) -> Fix | No
 
 
 def _propose(search: RemedySearch) -> Iterator[Proposal]:
-    evidence = search.evidence
+    evidence = search.problem.evidence
     if evidence is None or not search.problem.has_outdated_template:
         return
     if fix := propose_recreating_job(evidence, search.scheduler):

@@ -67,8 +67,8 @@ class DeleteReplica(DeletePods):
 
 def _propose(search: RemedySearch) -> Iterator[Proposal]:
     """Yield the deletions that may help a pod that is Pending in the cluster now."""
-    evidence = search.evidence
-    if evidence is None or search.is_foreseen:
+    evidence = search.problem.evidence
+    if evidence is None or search.problem.is_foreseen:
         return
     outdated = evidence.what_if.outdated  # set if the pod is stuck with an earlier template
     if outdated is not None:

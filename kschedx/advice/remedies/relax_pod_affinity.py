@@ -53,8 +53,8 @@ def _loosen_anti_affinity_of_replicas(search: RemedySearch) -> Iterator[Proposal
 
     Scheduling one pod does not find them, because the running replicas still repel that pod.
     """
-    workload = search.workload
-    evidence = search.evidence
+    workload = search.problem.workload
+    evidence = search.problem.evidence
     if not (isinstance(workload, Rollable) and evidence) or evidence.gets_new_node:
         return
     if search.problem.is_cluster_assumed:

@@ -112,7 +112,7 @@ def _edits_for_missing_label(cause: SpreadLabelMissing, _: PodAndRejectingNode) 
 
 def _loosen_all_constraints(search: RemedySearch) -> Iterator[Proposal]:
     """Yield the edits of all constraints at once, as each may stop another pod of the workload."""
-    workload = search.workload
+    workload = search.problem.workload
     if not (isinstance(workload, Rollable) and search.is_rejected_for(SkewTooLarge)):
         return
     spec = workload.template.spec

@@ -28,8 +28,8 @@ from kschedx.model.cluster.revisions import is_in_unproven_rollout
 
 def _propose(search: RemedySearch) -> Iterator[Proposal]:
     """Yield a rollback if a new revision's first pod gets no node, or the diagnosis suggests it."""
-    investigation = search.investigation
-    if investigation is None or search.is_foreseen or search.outcomes is None:
+    investigation = search.problem.investigation
+    if investigation is None or search.problem.is_foreseen or search.outcomes is None:
         return
     evidence = investigation.evidence
     workload = rollable_owner(evidence.pod, evidence.snapshot)

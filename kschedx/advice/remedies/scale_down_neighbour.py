@@ -53,7 +53,7 @@ def _is_worth_trying(search: RemedySearch) -> bool:
 
 def _propose(search: RemedySearch) -> Iterator[Proposal]:
     """Yield the smallest scale-downs of other workloads that let the waiting pod fit a node."""
-    evidence = search.evidence
+    evidence = search.problem.evidence
     if evidence is None or search.outcomes is None or not _is_worth_trying(search):
         return
     filters = search.scheduler.rules_if_tried(evidence.attempt.pod, evidence.cluster)
@@ -74,7 +74,7 @@ def _propose(search: RemedySearch) -> Iterator[Proposal]:
                 return True
         return False
 
-    scale_downs = list(_possible_scale_downs(world, search.workload))
+    scale_downs = list(_possible_scale_downs(world, search.problem.workload))
     edit_sets: list[tuple[ScaleDown, ...]] = [(edit,) for edit in scale_downs]
     edit_sets += _combinations_on_one_node(scale_downs, world)
     sufficient = sorted(filter(frees_enough, edit_sets), key=lambda edits: _size(edits, world))

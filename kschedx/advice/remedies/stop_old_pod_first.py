@@ -89,8 +89,8 @@ def leaner_strategies(workload: Rollable) -> Iterator[SetStrategy | ChangeStrate
 
 def _propose_for_blocked_rollout(search: RemedySearch) -> Iterator[Proposal]:
     """Yield each leaner strategy, if a rollout is stuck while it keeps its old pods."""
-    workload = search.workload
-    diagnosis = search.investigation.diagnosis if search.investigation else None
+    workload = search.problem.workload
+    diagnosis = search.problem.investigation.diagnosis if search.problem.investigation else None
     if isinstance(diagnosis, RolloutStuck) and diagnosis.domains:
         return  # anti-affinity needs more nodes or zones than there are, even without old pods
     if isinstance(workload, Rollable) and search.has_old_pods_in_the_way:

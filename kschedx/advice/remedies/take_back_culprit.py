@@ -256,7 +256,12 @@ def _propose(search: RemedySearch) -> Iterator[Proposal]:
     """Yield a fix for each way to undo the blamed changes, and record the ways that fail."""
     culprit = search.problem.culprit
     outcomes = search.outcomes
-    if culprit is None or outcomes is None or search.is_foreseen or search.waiting_is_enough:
+    if (
+        culprit is None
+        or outcomes is None
+        or search.problem.is_foreseen
+        or search.problem.ends_by_waiting
+    ):
         return
     pod = search.pod
     cluster = search.cluster

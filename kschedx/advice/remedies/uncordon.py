@@ -33,10 +33,10 @@ def _with_nodes_of_old_pods(search: RemedySearch) -> Iterator[Proposal]:
 
     A rollout replaces the running pods too, and a volume may tie each of them to its node.
     """
-    if search.workload is None:
+    if search.problem.workload is None:
         return
     cluster = search.cluster
-    used_nodes = {pod.spec.node_name for pod in pods_of(cluster.snapshot, search.workload)}
+    used_nodes = {pod.spec.node_name for pod in pods_of(cluster.snapshot, search.problem.workload)}
     uncordons = [
         Uncordon(name)
         for name in sorted(used_nodes)

@@ -70,23 +70,21 @@ class ChangeRemedySearch(RemedySearch):
     It serves `kschedx try`, the simulations, and the rollouts of `kschedx check`.
     """
 
-    is_foreseen = True
     is_tested_with_change = True
 
     def __init__(self, goal: GoalSearch, review: Review) -> None:
         self.goal = goal
         self.review = review
         self.fixes = goal.working_fixes
-        self.cluster = goal.cluster
+        self.problem = goal.problem
         self.pod = goal.pod()
-        self.workload = goal.workload_after()
-        self.investigation = goal.investigation
         self.outcomes = OutcomeSimulator(goal.run.scenario.control_plane, goal.cluster)
         self.wants_details = goal.wants_all
 
     @property
     def scheduler(self) -> Scheduler:
-        pod = self.evidence.pod if self.evidence else self.pod
+        evidence = self.problem.evidence
+        pod = evidence.pod if evidence else self.pod
         return self.goal.run.scenario.control_plane.scheduler_for(pod)
 
     @property
@@ -119,7 +117,7 @@ class ChangeRemedySearch(RemedySearch):
             return goal.owner in goal.run.world.subjects  # the workloads that the change writes
         if isinstance(edit, PodEdit) and not goal.has_editable_template:
             return False
-        investigation = self.investigation
+        investigation = self.problem.investigation
         is_allowed = investigation is None or proposer_for(investigation.diagnosis).allows((edit,))
         return is_allowed and edit.can_be_made_in(self.cluster)
 

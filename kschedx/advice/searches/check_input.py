@@ -11,7 +11,7 @@ from typing import Final
 from kschedx.advice.edits.manual import ManualStep, reading_step
 from kschedx.advice.fix import Fix
 from kschedx.advice.pipeline import KnownFixes, advise
-from kschedx.advice.problem import Problem
+from kschedx.advice.problem import Problem, UserChange
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.searches.corrected import SearchWithCorrections
 from kschedx.advice.trials.fix_rule import NO_PLACE
@@ -36,7 +36,9 @@ class AssumedClusterSearch(SearchWithCorrections):
 
     @cached_property
     def problem(self) -> Problem:
-        return replace(self.inner.problem, is_cluster_assumed=True)
+        problem = self.inner.problem
+        change = replace(problem.change or UserChange(), assumes_cluster=True)
+        return replace(problem, change=change)
 
     def propose(self, review: Review) -> Iterator[Fix]:
         candidates = list(super().propose(review))

@@ -22,7 +22,7 @@ from kschedx.advice.edits.edit import (
 from kschedx.advice.fix import Fix
 from kschedx.advice.pipeline import FixSearch
 from kschedx.advice.prices import with_price
-from kschedx.advice.problem import Problem
+from kschedx.advice.problem import Problem, UserChange
 from kschedx.advice.searches.pod_remedies import NewPodRemedySearch
 from kschedx.advice.trials.in_cluster import InCluster
 from kschedx.advice.trials.outcomes import OutcomeSimulator
@@ -65,15 +65,18 @@ class NewPodSearch(FixSearch):
 
     @cached_property
     def problem(self) -> Problem:
-        evidence = self.finding.pending.first_pod.evidence
+        pod = self.finding.pending.first_pod
         stored = _workload_in_cluster(self._target, self.finding.applied)
         return Problem(
-            cluster=evidence.cluster,
-            pod=evidence.pod,
-            evidence=evidence,
+            cluster=pod.evidence.cluster,
+            pod=pod.evidence.pod,
             workload=self._target.workload,
-            template_before_change=stored.template if stored else None,
-            is_new_workload=stored is None,
+            change=UserChange(
+                template_before=stored.template if stored else None, creates_workload=stored is None
+            ),
+            # Leads (findings on which component is at fault) rest on events and ages, which a
+            # simulated pod does not have.
+            investigation=Investigation(pod.evidence, pod.diagnosis, needs=(), leads=()),
         )
 
     @cached_property
@@ -83,12 +86,8 @@ class NewPodSearch(FixSearch):
         return wording_for_target(wording, self._target, self.finding.applied)
 
     def propose(self, review: Review) -> list[Fix]:
-        pod = self.finding.pending.first_pod
-        # Leads (findings on which component is at fault) rest on events and ages, which a
-        # simulated pod does not have.
-        investigation = Investigation(pod.evidence, pod.diagnosis, needs=(), leads=())
-        search = NewPodRemedySearch(investigation, pod.scheduler, self.outcomes, review)
-        search.workload = self._target.workload
+        scheduler = self.finding.pending.first_pod.scheduler
+        search = NewPodRemedySearch(review, scheduler, self.outcomes)
         search.more_pods = self.finding.not_created
         context = _ForNewPod(self._wording)
         fixes = (replace(fix, context=context) for fix in search.solve())

@@ -97,14 +97,13 @@ class PodSearch(FixSearch):
         return Problem(
             cluster=evidence.cluster,
             pod=evidence.pod,
-            evidence=evidence,
             workload=evidence.template_owner or job_of_pod(evidence.pod, evidence.snapshot),
             culprit=self.investigation.culprit if self.outcomes else None,
             investigation=self.investigation,
             has_outdated_template=bool(
                 evidence.what_if.outdated or propose_recreating_job(evidence, self.scheduler)
             ),
-            ends_by_waiting=self._waiting_suffices and not self.priority_fix,
+            ends_by_waiting=_ends_by_waiting(self.investigation),
             can_be_repeated=is_in_rollout(evidence.template_owner, evidence.snapshot),
             waits_for_old_pods=bool(evidence.what_if.deadlock),
             asked_priority=cast("RaisePriority", self.priority_fix.edits[0])
@@ -167,13 +166,11 @@ class PodSearch(FixSearch):
     @property
     def is_searched(self) -> bool:
         """Whether the pod has no node, and edits can be tested by scheduling it again."""
-        return can_search_edits(self._remedy_search(Review()))
+        return can_search_edits(self._remedy_search(Review(problem=self.problem)))
 
     def _remedy_search(self, review: Review) -> PodRemedySearch:
-        """Return the pod's trouble in the form in which the remedies get it."""
-        search = PodRemedySearch(self.investigation, self.scheduler, self.outcomes, review)
+        search = PodRemedySearch(review, self.scheduler, self.outcomes)
         search.wants_details = not self.only_shown
-        search.waiting_is_enough = self._waiting_suffices
         return search
 
     def with_remarks(self, fixes: Fixes) -> Fixes:
@@ -229,17 +226,15 @@ class PodSearch(FixSearch):
         assumption = assumption_row("the fix above has worked")
         return tested.with_rows(assumption) if tested.outcome else fix
 
-    @property
-    def _waiting_suffices(self) -> bool:
-        """Whether the workload recovers, or the advice to wait works without an eviction."""
-        if self.investigation.recovers:
-            return True
-        advises_waiting = any(
-            step.remedy is RemedyKind.WAIT
-            for step in proposals_for(self.investigation).manual_steps
-        )
-        outcome = self.evidence.waiting_outcome if advises_waiting else None
-        return outcome is not None and outcome.needs_no_help
+
+def _ends_by_waiting(investigation: Investigation) -> bool:
+    """Return whether the workload recovers, or the advice to wait works without an eviction."""
+    if investigation.recovers:
+        return True
+    steps = proposals_for(investigation).manual_steps
+    advises_waiting = any(step.remedy is RemedyKind.WAIT for step in steps)
+    outcome = investigation.evidence.waiting_outcome if advises_waiting else None
+    return outcome is not None and outcome.needs_no_help
 
 
 class _ForWaitingPod(InCluster, kw_only=True):

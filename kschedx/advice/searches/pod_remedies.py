@@ -26,9 +26,7 @@ from kschedx.advice.trials.remedy_search import Proposal, RemedySearch, add_to_f
 from kschedx.advice.trials.review import Review
 from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import cached_property, replace
-from kschedx.diagnosis.explain.investigation import Investigation
 from kschedx.model.cluster.mutations.addition import changes_additions
-from kschedx.model.cluster.ownership import job_of_pod
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.autoscalers.autoscaler import Autoscaler
 from kschedx.replay.engine.scheduler import Scheduler
@@ -43,23 +41,18 @@ class PodRemedySearch(RemedySearch):
     """A pod that waits in the cluster now, for `kschedx why` and `kschedx preempt`."""
 
     def __init__(
-        self,
-        investigation: Investigation,
-        scheduler: Scheduler,
-        outcomes: OutcomeSimulator | None,
-        review: Review,
+        self, review: Review, scheduler: Scheduler, outcomes: OutcomeSimulator | None
     ) -> None:
-        self._evidence = investigation.evidence
-        self._scheduler = scheduler
+        """Prepare the search for the problem of `review`, which must have a pod that waits."""
+        evidence = review.problem.evidence
+        assert evidence is not None
+        self.problem = review.problem
         self.review = review
         self.fixes = []
-        self.cluster = investigation.evidence.cluster
-        self.pod = investigation.evidence.pod
-        self.workload = investigation.evidence.template_owner or job_of_pod(
-            self.pod, self.cluster.snapshot
-        )
-        self.investigation = investigation
+        self.pod = evidence.pod
         self.outcomes = outcomes
+        self._evidence = evidence
+        self._scheduler = scheduler
 
     @property
     def scheduler(self) -> Scheduler:
@@ -127,7 +120,7 @@ class PodRemedySearch(RemedySearch):
         """Return a candidate with the edits and their outcome; None if not worth a simulation."""
         proposed = proposal if isinstance(proposal, ProposedEdits) else ProposedEdits(proposal)
         candidate = Fix(proposed.edits)
-        if not proposed.edits or self.outcomes is None or self.waiting_is_enough:
+        if not proposed.edits or self.outcomes is None or self.problem.ends_by_waiting:
             return None
         if not are_supported(proposed.edits, self.cluster.snapshot):
             return None
@@ -167,7 +160,6 @@ class PodRemedySearch(RemedySearch):
 class NewPodRemedySearch(PodRemedySearch):
     """A new pod of the manifests that `kschedx check` has applied in a simulation."""
 
-    is_foreseen = True
     more_pods: int = 0
     """The number of further pods like this one that need a node, but are not in the cluster."""
 
@@ -188,9 +180,9 @@ class NewPodRemedySearch(PodRemedySearch):
         # What admission adds to the pod is not in the template, and would be added again.
         if isinstance(edit, PodEdit) and changes_additions(self.pod, edit.apply_to_pod(self.pod)):
             return False
-        if self.investigation is None:
+        if self.problem.investigation is None:
             return True
-        return proposer_for(self.investigation.diagnosis).allows((edit,))
+        return proposer_for(self.problem.investigation.diagnosis).allows((edit,))
 
     @cached_property
     def _autoscaler(self) -> Autoscaler | None:

@@ -17,12 +17,11 @@ from itertools import islice
 from typing import Final, Self
 
 from kschedx.advice.edits.manual import ManualStep
-from kschedx.advice.edits.moves import replicas
 from kschedx.advice.edits.rollback import CorrectChange
 from kschedx.advice.fix import Fix, Relation
 from kschedx.advice.fixes import Fixes
 from kschedx.advice.pipeline import FixSearch, KnownFixes, advise
-from kschedx.advice.problem import Problem
+from kschedx.advice.problem import Problem, UserChange
 from kschedx.advice.remedies.drains.manual import last_resort_fixes
 from kschedx.advice.remedies.drains.remedy import advice_for_drain
 from kschedx.advice.remedies.manifest_steps import manual_fixes_for_origin
@@ -47,18 +46,12 @@ from kschedx.advice.trials.search import ProposedEdits
 from kschedx.advice.wording.fixes import wording_for
 from kschedx.base.record import cached_property, field, replace
 from kschedx.base.work import Allowance, SearchKind
-from kschedx.changes.detection.detectors.availability import preemptors_of
 from kschedx.changes.detection.result import ChangeResult
-from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, RiskOrigin
 from kschedx.changes.verdicts.outcomes import change_outcome
 from kschedx.changes.verdicts.risk import DRAIN, ChangeOutcome, Risk, RiskCode
-from kschedx.diagnosis.explain.history.change import ChangeCode, RecentChange, Suspect
-from kschedx.diagnosis.explain.history.culprit import Culprit
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.cluster.pod_workload import top_workload
-from kschedx.model.cluster.quotas import QuotaRefusal
 from kschedx.replay.simulate.orders import MAX_RUNS
 from kschedx.replay.simulate.pod_limit import MAX_PODS_PER_CONTROLLER
 
@@ -109,8 +102,8 @@ class ChangeSearch(FixSearch):
     @cached_property
     def problem(self) -> Problem:
         if not self.goals:
-            return Problem(is_refusal=self.risk.code is RiskCode.REFUSED)
-        return _problem_of(self.goals[0])
+            return Problem(change=UserChange(is_refused=self.risk.code is RiskCode.REFUSED))
+        return _problem_for_rules(self.goals[0])
 
     def propose(self, review: Review) -> list[Fix]:
         """Search the goals in order, until one has a harmless fix.
@@ -122,7 +115,7 @@ class ChangeSearch(FixSearch):
         # The block ends early if it uses up its allowance of work.
         with Allowance(SearchKind.FIXES):
             for goal in islice(merge_goals_by_cause(self.goals), _MAX_GOALS):
-                review.problem = replace(_problem_of(goal), workload=goal.workload_after())
+                review.problem = _problem_for_rules(goal)
                 candidates = self._candidates_for_goal(goal, review)
                 if all(fix.harm for fix in candidates):
                     fallbacks = fallbacks or candidates  # they become "Do not ..." warnings
@@ -205,7 +198,7 @@ def _in_context(fix: Fix, goal: GoalSearch) -> Fix:
     if not fix.is_simulated or isinstance(fix.context, InCluster):
         return fix  # it was simulated in another way, as a rollback is
     latest_by_edits = {tried.proposed.edits: tried for tried in goal.simulations.values()}
-    return WithChange(latest_by_edits[fix.edits], _problem_of(goal)).priced(fix)
+    return WithChange(latest_by_edits[fix.edits], _problem_for_rules(goal)).priced(fix)
 
 
 def _as_warning(fix: Fix, goal: GoalSearch) -> Fix:
@@ -220,55 +213,12 @@ def _has_plain_edits(fix: Fix) -> bool:
     return not isinstance(fix.edits[0], CorrectChange | ManualStep)
 
 
-def _problem_of(goal: GoalSearch) -> Problem:
-    """Return what the rules for fixes need to know about the goal's problem.
+def _problem_for_rules(goal: GoalSearch) -> Problem:
+    """Return the goal's problem as the rules get it.
 
-    These are the facts that `kschedx why` would have, once the problem has really happened.
+    They do not judge the fixes for a stuck drain by the diagnosis of a pod that it leaves waiting.
     """
-    evidence = goal.investigation.evidence if goal.investigation else None
-    if goal.drain is not None:
-        return Problem(
-            cluster=goal.cluster, pod=evidence.pod if evidence else None, can_be_repeated=True
-        )
-    stuck = goal.rollout
-    stored = goal.workload_before()
-    problem = Problem(
-        cluster=goal.cluster,
-        can_be_repeated=True,
-        template_before_change=stored.template if stored else None,
-        is_new_workload=stored is None and goal.owner in goal.run.world.subjects,
-        exceeds_quota=any(
-            isinstance(refusal, QuotaRefusal) for refusal in goal.without_edits.refusals
-        ),
-    )
-    if stuck is None:
-        # A victim of preemption may rightly need a higher priority. Leaving out its pod keeps the
-        # rules about a pod's priority from dropping that fix.
-        is_victim = bool(preemptors_of(goal.owner, goal.run.world))
-        pod = evidence.pod if evidence and not is_victim else None
-        return replace(problem, pod=pod, evidence=evidence)
-    pending = stuck.worst.stuck_pod
-    return replace(
-        problem,
-        pod=pending.pod if pending else stuck.pod,
-        evidence=stuck.pending_investigation.evidence if stuck.pending_investigation else None,
-        culprit=_culprit_of(stuck),
-        waits_for_old_pods=bool(stuck.worst.old_pods) and not stuck.run.thieves,
-    )
-
-
-def _culprit_of(stuck: StuckRollout) -> Culprit | None:
-    """Blame the other pods that take the room which the rollout frees; None if none does."""
-    cluster = stuck.cluster
-    store = stuck.worst.world.store
-    keys = (competitor.pod for competitor in stuck.run.thieves)
-    competitors = [live.pod for live in store.pods.with_keys(keys)]
-    if not competitors:
-        return None
-    name = top_workload(competitors[0], cluster.snapshot)
-    change = RecentChange(ChangeCode.PLACE_TAKEN, name, str(name), "takes the place")
-    running = sum(bool(pod.spec.node_name) for pod in replicas(competitors[0], cluster))
-    return Culprit((), displacement=Suspect(change, tuple(competitors), replicas=running))
+    return replace(goal.problem, investigation=None) if goal.drain else goal.problem
 
 
 def first_fix(result: ChangeResult, risk: Risk) -> Fix | None:

@@ -1,15 +1,14 @@
-"""`RemedySearch`: a workload whose pods do not run, in the cluster now or after the user's change.
+"""`RemedySearch`: the search that asks the remedies about one problem, and tests their proposals.
 
-A remedy is the code that proposes one kind of fix, such as a lower request. It gets an incident,
-and yields edits: single changes to the pod or the cluster. The incident is all that a remedy sees,
-so the same remedies serve `why`, `try`, `check` and the simulations. The subclasses for those
-commands differ only in how they test the edits.
+A remedy is the code that proposes one kind of fix, such as a lower request. It reads
+`search.problem`, may try edits with `search.outcome`, and yields those that are worth a test. That
+is all it sees, so the same remedies serve `why`, `try`, `check` and the simulations. The subclasses
+for those commands differ only in how they test the edits.
 """
 
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from typing import TYPE_CHECKING
 
 from kschedx.advice.edits.edit import Edit, Edits
 from kschedx.advice.fix import Fix
@@ -18,63 +17,45 @@ from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.review import Review
 from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import replace
-from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.scheduler import Scheduler
 from kschedx.replay.simulate.experiment import WantedOutcome
 from kschedx.replay.simulate.outcome import Outcome
 
-if TYPE_CHECKING:
-    from kschedx.diagnosis.explain.investigation import Investigation
-
 Proposal = Edits | ProposedEdits | Fix
 """What a remedy yields: edits to simulate, or a candidate fix that it has tested itself."""
 
 
 class RemedySearch(ABC):
-    """One workload in trouble, with the fixes that have been found for it so far."""
+    """The search for a workload whose pods do not run, with the fixes that it has found so far."""
 
+    problem: Problem
     review: Review
-    """The rules that a fix must pass, and the record of the candidates that they have rejected."""
+    """The rules that a fix must pass, and the record of the fixes that they have rejected."""
     fixes: list[Fix]
-    """The candidates that have worked so far, and the steps that cannot be simulated."""
-    cluster: ClusterView
-    """The cluster in which the edits are made. For a planned change, it is the one before it."""
+    """The fixes that have worked so far, and the steps that cannot be simulated."""
     pod: Pod
-    """A pod of the workload. If the trouble is foreseen, it may not exist yet."""
-    workload: Workload | None
-    """The workload as the user's change leaves it; None for a pod without a controller."""
-    investigation: Investigation | None
-    """The diagnosis of the pod that waits; None if the trouble is of another kind.
-
-    If the trouble is foreseen, its evidence has the cluster after the change.
-    """
+    """The pod for which edits are made. It need not wait, and may not exist yet."""
     outcomes: OutcomeSimulator | None
     """The simulator for edits in `cluster`, without the user's change; None if there is none."""
-    is_foreseen: bool = False
-    """Whether the trouble has not happened yet, so that nobody can look at the pod or wait."""
     is_tested_with_change: bool = False
     """Whether edits are tested by simulating the user's whole change with them."""
     wants_details: bool = True
     """Whether the user also wants the fixes that the short answer has no place for."""
-    waiting_is_enough: bool = False
-    """Whether all pods get nodes if nobody acts, without an eviction."""
 
     @property
-    def problem(self) -> Problem:
-        return self.review.problem
-
-    @property
-    def evidence(self) -> Evidence | None:
-        return self.investigation.evidence if self.investigation else None
+    def cluster(self) -> ClusterView:
+        """The problem's cluster, which is always known if remedies are asked."""
+        assert self.problem.cluster is not None
+        return self.problem.cluster
 
     @property
     def cluster_with_all_pods(self) -> ClusterView:
         """The cluster in which the pod waits. After a change, it has that change's new pods."""
-        return self.evidence.cluster if self.evidence else self.cluster
+        evidence = self.problem.evidence
+        return evidence.cluster if evidence else self.cluster
 
     @property
     @abstractmethod
@@ -109,8 +90,8 @@ class RemedySearch(ABC):
 
     def is_rejected_for(self, *kinds: type[Cause]) -> bool:
         """Return whether any node rejects the waiting pod for a cause of these kinds."""
-        evidence = self.evidence
-        if evidence is None or self.waiting_is_enough:
+        evidence = self.problem.evidence
+        if evidence is None or self.problem.ends_by_waiting:
             return False  # No pod waits, or its rejection ends by itself and so needs no fix.
         return any(evidence.attempt.grouped.example_causes(kind) for kind in kinds)
 

@@ -46,8 +46,8 @@ def lines_for_fixes(path, monkeypatch):
         fixes[fix.codes] = outcomes, fix.edits, pod
         return tested(outcomes, fix, pod, *more)
 
-    def record_of_remedy(incident, fix):
-        return record(incident.outcomes, fix, incident.pod)
+    def record_of_remedy(search, fix):
+        return record(search.outcomes, fix, search.pod)
 
     with monkeypatch.context() as patch:
         patch.setattr(PodRemedySearch, "tested", record_of_remedy)

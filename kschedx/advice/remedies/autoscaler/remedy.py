@@ -37,7 +37,7 @@ from kschedx.replay.autoscalers.scale_up import Obstacle
 
 
 def _propose(search: RemedySearch) -> Iterator[Proposal]:
-    investigation = search.investigation
+    investigation = search.problem.investigation
     if investigation is None:
         return
     evidence = investigation.evidence
@@ -78,7 +78,7 @@ def _pool_changes(search: RemedySearch, evidence: Evidence) -> Iterator[Fix]:
     """Yield the changes of pools, before their outcome for the workload is simulated."""
     if search.is_tested_with_change:
         return  # `new_nodes` sizes the pools for all pods that the change goes on to create
-    if not search.is_foreseen:
+    if not search.problem.is_foreseen:
         for fixes_of_pool in pool_fixes(evidence).values():
             yield from fixes_of_pool.items
     elif search.outcomes and (autoscaling := search.outcomes.control_plane.autoscaling):
@@ -101,7 +101,7 @@ def _with_room_to_roll(fix: Fix, search: RemedySearch) -> Fix:
 
 def _toleration_for_pool(search: RemedySearch, evidence: Evidence) -> Iterator[Proposal]:
     """Yield a toleration with which no present node fits the pod, but the autoscaler adds one."""
-    if evidence.scale_up is None or not (evidence.autoscaler or search.is_foreseen):
+    if evidence.scale_up is None or not (evidence.autoscaler or search.problem.is_foreseen):
         return
     for fix in search.fixes:
         is_correction = fix.solves_problem and fix.edits[0].corrects_misspelling

@@ -41,7 +41,9 @@ def _for_waiting_pod(
     """
 
     def condition(candidate: Fix, problem: Problem) -> bool:
-        if problem.investigation is None or candidate.repairs_cause or not candidate.is_simulated:
+        if problem.is_foreseen or problem.investigation is None:
+            return False
+        if candidate.repairs_cause or not candidate.is_simulated:
             return False
         if candidate.source_step and candidate.source_step.edits == candidate.edits:
             return False
@@ -99,9 +101,9 @@ def bypasses_fault(edits: Edits, investigation: Investigation) -> bool:
 
 def does_not_reach_pod(candidate: Fix, problem: Problem) -> bool:
     """Return whether a fix changes the pod's template, but the pod would not get that change."""
-    if problem.investigation is None or candidate.repairs_cause:
+    evidence = problem.evidence
+    if evidence is None or problem.is_foreseen or candidate.repairs_cause:
         return False
-    evidence = problem.investigation.evidence
     pod = evidence.pod
     edited_pods = [edit.apply_to_pod(pod) for edit in candidate.edits if isinstance(edit, PodEdit)]
     # k3s generates a DaemonSet for a Service, and reverts any change of it.

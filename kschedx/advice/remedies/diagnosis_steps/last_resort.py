@@ -17,7 +17,7 @@ from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 
 def _propose_last_steps(search: RemedySearch) -> Iterator[Proposal]:
     """Yield the steps that the diagnosis adds, in view of the usable fixes found so far."""
-    investigation = search.investigation
+    investigation = search.problem.investigation
     if investigation is None:
         return
     harmless_fixes = [fix for fix in search.fixes if not fix.harm]

@@ -22,7 +22,7 @@ from kschedx.base.record import replace
 
 def _propose(search: RemedySearch) -> Iterator[Proposal]:
     """Yield a candidate fix for each manual step that the pod's diagnosis calls for."""
-    investigation = search.investigation
+    investigation = search.problem.investigation
     if investigation is None:
         return
     evidence = investigation.evidence
@@ -50,7 +50,7 @@ def can_reach_cause(step: ManualStep, search: RemedySearch) -> bool:
     The template is not at fault if the pod would fit once its outdated Job is recreated, or if the
     rule that blocks the pod does not come from the template.
     """
-    investigation = search.investigation
+    investigation = search.problem.investigation
     if investigation is None or not step.in_template:
         return True
     evidence = investigation.evidence

@@ -81,7 +81,7 @@ def _simulated_for_actor(fix: Fix, actor: Actor, outcomes: OutcomeSimulator) -> 
 
 def _simulate_remaining_steps(search: RemedySearch) -> Iterator[Proposal]:
     """Yield the simulated form of each step with edits that no remedy has replaced."""
-    investigation = search.investigation
+    investigation = search.problem.investigation
     outcomes = search.outcomes
     if investigation is None or outcomes is None or search.is_tested_with_change:
         return

@@ -16,8 +16,8 @@ from kschedx.model.api.metrics import PodMetrics
 
 def _revise(search: RemedySearch) -> Iterator[Proposal]:
     """Yield the cuts that metrics support, and withdraw the guessed cuts that they replace."""
-    evidence = search.evidence
-    if evidence is None or search.outcomes is None or search.waiting_is_enough:
+    evidence = search.problem.evidence
+    if evidence is None or search.outcomes is None or search.problem.ends_by_waiting:
         return
     if not (evidence.shortage and evidence.snapshot.all(PodMetrics) and can_search_edits(search)):
         return

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 def _propose(search: RemedySearch) -> Iterator[Proposal]:
     """Yield at most one fix, with the moves that give the waiting pod and its siblings nodes."""
-    evidence = search.evidence
+    evidence = search.problem.evidence
     if evidence is None or search.outcomes is None or search.is_tested_with_change:
         return
     if is_fix_needless(search) or not can_search_edits(search):
@@ -39,7 +39,7 @@ def _propose(search: RemedySearch) -> Iterator[Proposal]:
     # The pod needs no move if it gets a node by itself, or once it is recreated from the newer
     # revision of its StatefulSet.
     has_simpler_way = wait_step(evidence) is not None or evidence.what_if.outdated
-    if has_simpler_way and not search.is_foreseen:
+    if has_simpler_way and not search.problem.is_foreseen:
         return
     harmless_fixes = [fix for fix in search.fixes if not fix.harm]
     card_fixes = list(filter(search.review.would_show, harmless_fixes))

@@ -41,14 +41,14 @@ def _propose_nodes(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
 
 def _propose_larger_machine(search: RemedySearch) -> Iterator[Proposal]:
     """Yield the advice to enlarge the machine, if the whole cluster runs on one computer."""
-    if evidence := search.evidence:
+    if evidence := search.problem.evidence:
         yield from map(Fix.of_manual_step, larger_machine_steps(evidence))
 
 
 def _extend_to_whole_rollout(search: RemedySearch) -> Iterator[Proposal]:
     """Yield a fix with more nodes, if those for the waiting pods leave their rollout stuck."""
     outcomes = search.outcomes
-    if search.is_foreseen or outcomes is None or not search.problem.can_be_repeated:
+    if search.problem.is_foreseen or outcomes is None or not search.problem.can_be_repeated:
         return
     node_fixes = [fix for fix in search.fixes if set(fix.codes) == {AddNode.code}]
     if not node_fixes or not all(fix.is_partial for fix in node_fixes):

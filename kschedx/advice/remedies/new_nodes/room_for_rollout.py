@@ -37,7 +37,7 @@ def nodes_for_whole_rollout(
         return SimulationEnding(outcome.reaches_goal, partial(outcomes.explain_stop, edits, pod))
 
     added = [edit for edit in partial_fix.edits if isinstance(edit, AddNode)]
-    replicas = search.workload.desired_pods if search.workload else 1
+    replicas = search.problem.workload.desired_pods if search.problem.workload else 1
     # Each workload that has a waiting pod may have as many to come as this one. The search
     # doubles its numbers, and so needs as many again.
     pod_count = replicas * len(search.cluster.waiting)

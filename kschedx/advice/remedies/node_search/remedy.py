@@ -42,7 +42,7 @@ def edits_of_diagnosis(investigation: Investigation) -> tuple[Edits, ...]:
 
 def can_search_edits(search: RemedySearch) -> bool:
     """Return whether the pod has no node, and edits can be tested by scheduling it again."""
-    investigation = search.investigation
+    investigation = search.problem.investigation
     if investigation is None or investigation.evidence.placement is not None:
         return False
     # A batch scheduler, such as Volcano, decides about whole groups of pods.
@@ -56,8 +56,8 @@ def is_fix_needless(search: RemedySearch) -> bool:
 
     If it gets an existing node, a user who wants details is still shown the fixes.
     """
-    gets_new_node = search.evidence is not None and search.evidence.gets_new_node
-    return search.waiting_is_enough and (gets_new_node or not search.wants_details)
+    gets_new_node = search.problem.evidence is not None and search.problem.evidence.gets_new_node
+    return search.problem.ends_by_waiting and (gets_new_node or not search.wants_details)
 
 
 def hints_for(search: RemedySearch, investigation: Investigation) -> Hints:
@@ -90,7 +90,7 @@ def hints_for(search: RemedySearch, investigation: Investigation) -> Hints:
 
 
 def _propose(search: RemedySearch) -> Iterator[Proposal]:
-    investigation = search.investigation
+    investigation = search.problem.investigation
     if investigation is None or is_fix_needless(search):
         return
     evidence = investigation.evidence
