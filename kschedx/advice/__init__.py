@@ -1,19 +1,26 @@
 """Answers "what would help?": proposes fixes, simulates them, orders them and puts them in words.
 
-An edit is one change to a pod or to the cluster, such as uncordoning a node. A candidate is a set
-of edits that may solve a problem. A fix is a candidate that has been judged and described.
+    Problem    what is wrong: the cluster, the pod or workload, and any change that the user plans
+    Edit       what should be different, such as a lower request
+    Delivery   the steps that make it so, such as a kubectl command or an edit of a manifest
+    Trial      what the simulation has shown: whether the problem is solved, and at what cost
+    Fix        edits, with their delivery and their trial
 
-Begin with `pipeline.py`: `advise` takes the problem of any command, and returns its fixes. Each
+    problem -> remedy -> edits -> delivery -> assessment -> rules and order -> words
+
+Begin with `pipeline.py`: `advise` takes the search of any command, and returns its fixes. Each
 line below imports only from the lines after it.
 
-    problems/   the problem that each command asks about, and how a candidate for it is tested
-    pipeline    the steps from a problem to its fixes, with `rules`, `cut` and `lasting_fix`
+    searches/   the search of each command, which holds a problem, asks remedies and tests edits
+    pipeline    the steps from a search to its fixes, with `rules`, `cut` and `lasting_fix`
     remedies/   one module that proposes each kind of fix, and the table of those modules
     order       the order in which fixes are shown
     trials/     the simulation of edits, in the cluster as it is or with the user's change
     wording/    the text that every fix has: its line of action and the rows below it
-    fix         the class `Fix`, next to `candidate` and their base class in `fix_facts`
+    deliver     works out the delivery of a fix, with `prices` and `harm`
+    problem     the class `Problem`
+    fix         the class `Fix`, with `delivery` and `trial`
     commands/   the commands that make an edit, through the tool or operator that owns the field
-    edits/      the edits that several remedies or rules use
-    kubectl/    command lines and diffs as text
+    edits/      the class `Edit`, and the edits that several remedies or rules use
+    kubectl/    command lines and diffs
 """

@@ -1,13 +1,12 @@
-"""Conditions under which a possible fix is unsuitable, mostly because a better one exists.
+"""Conditions under which a fix is unsuitable, mostly because a better one exists.
 
 For example, kschedx does not advise buying a node if correcting a misspelt label works. Each public
-function is the condition of one rule in `rules.py`, and returns True if the candidate (a possible
-fix) is to be shown only with --details. `others` holds the candidates to compare it with.
-A condition that concerns only one kind of fix is in that kind's module under `remedies/`.
+function is the condition of one rule in `rules.py`, and returns True if the fix is to be shown only
+with --details. `others` holds the fixes to compare it with. A condition that concerns only one kind
+of fix is in that kind's module under `remedies/`.
 
-A candidate is `replayed` if it was simulated, and `complete` if that has shown it to solve the
-whole problem. Its `codes` identify the kinds of its `edits`. `all_edits` also has the edits that a
-manual step stands for. The "culprit" is the recent change that is to blame for the problem.
+A fix's `codes` identify the kinds of its `edits`. `all_edits` also has the edits that a manual step
+stands for. The "culprit" is the recent change that is to blame for the problem.
 """
 
 from collections.abc import Iterator, Sequence

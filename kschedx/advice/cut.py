@@ -1,9 +1,9 @@
 """Chooses the few fixes that an answer shows by default.
 
-The answer as people read it, the card, has places for three fixes. The other candidates (possible
-fixes) are "details", which only --details shows. The field `rule` of a detail names the rule that
-keeps it off the card, and is empty for a candidate on the card. A "main fix" stands on its own,
-whereas a "follow-up" removes a second cause, and is always listed after its main fix.
+The answer as people read it, the card, has places for three fixes. The other fixes are "details",
+which only --details shows. The field `rule` of a detail names the rule that keeps it off the card,
+and is empty for a candidate on the card. A "main fix" stands on its own, whereas a "follow-up"
+removes a second cause, and is always listed after its main fix.
 """
 
 from collections import Counter

@@ -1,9 +1,9 @@
 """Tests whether the fixes of an answer would last, and adds a lasting one if the first does not.
 
-A fix may let a stuck rollout finish, and yet the next rollout gets stuck in the same way, or
-evicts other pods. To find that out, the rollout or drain is simulated again after the fix, which
-gives a `Repetition`. The card is the answer that is shown by default, with up to three fixes. A
-candidate (a possible fix) whose `rule` is set is not on the card, and only --details shows it.
+A fix may let a stuck rollout finish, and yet the next rollout gets stuck in the same way, or evicts
+other pods. To find that out, the rollout or drain is simulated again after the fix, which gives a
+`Repetition`. The card is the answer that is shown by default, with up to three fixes. A fix whose
+`rule` is set is not on the card, and only --details shows it.
 """
 
 from collections.abc import Sequence

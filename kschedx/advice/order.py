@@ -1,4 +1,4 @@
-"""Sorts the possible fixes (candidates) of any command, so that the best one comes first.
+"""Sorts the fixes of any command, so that the best one comes first.
 
 `sort_key` gives the basic order: fixes that work come first, then those that harm fewer workloads,
 and then the kind of fix decides. After that, `PREFERENCES` move some fixes forward, depending on

@@ -1,9 +1,9 @@
 """The steps from a problem, such as a Pending pod or a blocked drain, to its list of fixes.
 
-Each command describes its problem with a subclass of `FixSearch`, and calls `advise`. The
-problem proposes candidates (possible fixes) and simulates them. `advise` drops those that break a
-rule, orders the rest, and picks up to three for the card, which is the answer that is shown by
-default. The others are "details", which only --details shows.
+Each command calls `advise` with its `FixSearch`, which holds the `Problem`, proposes fixes and
+simulates them. `advise` drops those that break a rule, orders the rest, and picks up to three for
+the card, which is the answer that is shown by default. The others are "details", which only
+--details shows.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -23,10 +23,7 @@ from kschedx.base.record import Record, cached_property, replace
 
 
 class FixSearch(Record, dict=True):
-    """Something to find fixes for. A subclass says how to propose, simulate and describe them.
-
-    It is either the cause of a Pending pod or a risk of a planned change.
-    """
+    """The search for the fixes of one problem. A subclass says how to propose and test them."""
 
     @property
     def shown_count(self) -> int:
@@ -35,7 +32,7 @@ class FixSearch(Record, dict=True):
 
     @cached_property
     def problem(self) -> Problem:
-        """What the rules and the order of fixes need to know about the problem."""
+        """What is wrong, for the remedies, the rules and the order of fixes."""
         return Problem()
 
     def propose(self, review: Review) -> Iterable[Fix]:
@@ -97,7 +94,7 @@ def _described(fix: Fix) -> Fix:
 
 
 class KnownFixes(FixSearch):
-    """A problem that needs no search, because the caller already knows its few candidates."""
+    """Stands in for a search if the caller already knows the few fixes."""
 
     candidates: Sequence[Fix | ManualStep]
     known: Problem = Problem()

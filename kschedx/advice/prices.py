@@ -1,4 +1,4 @@
-"""Works out the price of a possible fix: its side effects, such as a restart or downtime.
+"""Works out the price of a fix: its side effects, such as a restart or downtime.
 
 For example, lowering a request changes the pod template, which starts a rollout. During that
 rollout, the number of Ready pods may drop for a time, which is called a dip.

@@ -1,14 +1,14 @@
-"""The rules that decide which possible fixes (candidates) are offered, for every command.
+"""The rules that decide which fixes are offered, for every command.
 
 A fix can work in a simulation and still be bad advice, such as buying a node when a misspelt label
 could be corrected. Each entry of `FIX_RULES` has a name, a reason for the user, and a condition
 that is true if a candidate breaks the rule. Such a candidate is dropped, or with `keeps_detail`
-shown only with --details. A condition finds the competing candidates in `others`.
+shown only with --details. A condition named by `is_outdone` also gets the competing fixes.
 
-A candidate is `replayed` if it was simulated. It is `complete` if it solves the whole problem, and
-`is_partial` if it is shown not to. Its `rule` is empty unless it breaks one. `corrects_mistake`
-holds if it corrects the user's planned change itself, and `corrects_misspelling` for any edit that
-corrects a wrong value. `problem.asked_priority` is the edit that `kschedx preempt` is about.
+A fix `is_partial` if its trial shows that it does not solve the whole problem. Its `rule` is empty
+unless it breaks one. `corrects_mistake` holds if it corrects the user's planned change itself, and
+`corrects_misspelling` for any edit that corrects a wrong value. `problem.asked_priority` is the
+edit that `kschedx preempt` is about.
 """
 
 from collections.abc import Sequence

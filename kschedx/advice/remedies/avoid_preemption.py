@@ -1,9 +1,8 @@
 """Proposes fixes for a planned change whose new pods would preempt another workload's pods.
 
 The preempting workload may request less or get a PriorityClass that never preempts. The cluster may
-get more room, or the victim a higher priority. This is a remedy: it only yields proposals. The
-`GoalSearch` is to remove the risk for the victim, and the caller simulates the change again with
-each proposal.
+get more room, or the victim a higher priority. This is a remedy: it only yields proposals. The goal
+is to remove the risk for the victim, and the caller simulates the change again with each proposal.
 """
 
 from collections.abc import Iterator
@@ -132,6 +131,6 @@ REMEDY: Final = Remedy(
 
 
 def propose_more_room(goal: GoalSearch) -> Iterator[ProposedEdits]:
-    """Yield trials that make room before the change: by moving pods, and then with new nodes."""
+    """Yield proposals that make room before the change: by moving pods, and then with new nodes."""
     yield from moves.propose_moves_before_change(goal)
     yield from new_nodes.propose_nodes_before_change(goal)

@@ -111,7 +111,7 @@ def _for_too_few_domains(search: RemedySearch) -> Iterator[Proposal]:
 
 
 def shrinks_stateful_set(candidate: Fix, problem: Problem) -> bool:
-    """Return whether a possible fix takes replicas from a StatefulSet that has claims.
+    """Return whether a fix takes replicas from a StatefulSet that has claims.
 
     A fix that only undoes a recent scale-up does not count.
     """
@@ -121,7 +121,7 @@ def shrinks_stateful_set(candidate: Fix, problem: Problem) -> bool:
 
 
 def caps_busy_autoscaler(candidate: Fix, problem: Problem) -> bool:
-    """Return whether a possible fix lowers the maximum of an autoscaler whose pods are busy."""
+    """Return whether a fix lowers the maximum of an autoscaler whose pods are busy."""
     if problem.cluster is None:
         return False
     edits = (

@@ -1,9 +1,8 @@
 """Proposes fixes for a change that would leave a workload without a Ready pod for a time.
 
 For example, a drain evicts the only replica of a Deployment, and a restart on another node
-beforehand avoids the outage. A `GoalSearch` is the task of removing one such risk from the user's
-change. The edits proposed here become a fix only if the change, simulated again with them, no
-longer has the risk.
+beforehand avoids the outage. The goal is to remove one such risk from the user's change. The edits
+proposed here become a fix only if the change, simulated again with them, no longer has the risk.
 """
 
 from collections.abc import Iterator

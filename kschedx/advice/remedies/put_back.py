@@ -116,7 +116,7 @@ def _propose(search: RemedySearch) -> Iterator[Proposal]:
         can_drop_change = search.problem.is_foreseen or isinstance(workload, Rollable)
         if not (can_drop_change and template == _normalize(earlier)):
             yield ProposedEdits(edits, is_exact=True)
-        # By now the caller has simulated the trial. If it worked, it is among the fixes.
+        # By now the caller has simulated the proposal. If it worked, it is among the fixes.
         if any(fix.solves_problem and fix.edits == edits for fix in search.fixes):
             return
 

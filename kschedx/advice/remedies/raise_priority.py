@@ -5,7 +5,7 @@ preempt`, if a DaemonSet's pod lacks room, if another pod took this pod's place,
 the pod to its nodes and its own change is not to blame. The first three functions propose
 priorities. The others are the tests by which `advice/rules.py` holds such a fix back.
 
-An incident `is_foreseen` if a planned change would cause it. `asked_priority` is set only for
+A problem `is_foreseen` if a planned change would cause it. `asked_priority` is set only for
 `kschedx preempt`. An edit's `priority_class` is empty if the class has to be created.
 """
 

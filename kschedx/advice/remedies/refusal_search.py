@@ -5,8 +5,8 @@ that they may fit no node. So the search applies an edit, replays admission, and
 each further refusal. Once the pods are accepted, it simulates the workload. If a pod then gets no
 node, the edits for that are added as a "second step", so that one fix solves the whole problem.
 
-A `GoalSearch` stands for the risk that a fix must remove, and simulates sets of edits. A quota's
-refusal has a `need` only if the quota is full. `_outcome(())` is the result without any edit.
+A `GoalSearch` simulates the user's change with sets of edits. A quota's refusal has a `need` only
+if the quota is full. `_outcome(())` is the result without any edit.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -88,7 +88,7 @@ from kschedx.replay.simulate.rollout import Rollout
 from kschedx.replay.simulate.scenario import PlainChange
 
 _MAX_EDITS: Final = 8
-"""How often a trial is extended with an edit for a further refusal."""
+"""How often a proposal is extended with an edit for a further refusal."""
 _RETRY_DELAY_ROW: Final = Row(
     Label.RESULT, "at the controller's next try, which comes within 17m", is_said_once=True
 )
@@ -108,9 +108,9 @@ class _RefusalEdits(ProposedEdits, kw_only=True):
     """A set of edits to try, with what the search needs in order to extend it."""
 
     addressed: frozenset[tuple[str, str]] = frozenset()
-    """The refusals for which the trial already has edits, as (code, object at fault)."""
+    """The refusals for which the proposal already has edits, as (code, object at fault)."""
     second_step: Edits = ()
-    """The trial's last edits, if they are for pods that are accepted but then get no node."""
+    """The proposal's last edits, if they are for pods that are accepted but then get no node."""
 
 
 def edits_against_refusal(
@@ -261,7 +261,7 @@ class RefusalSolver(Solver[_RefusalEdits]):
         yield from self._other_second_steps
 
     def replay(self, proposed: _RefusalEdits) -> Fix | _RefusalEdits | None:
-        """Return a fix if the pods are accepted, else a trial with one more edit, or None."""
+        """Return a fix if the pods are accepted, else a proposal with one more edit, or None."""
         if refusals := self._refusals(proposed.edits):
             return self._next_trial(proposed, refusals[0])
 
@@ -294,7 +294,7 @@ class RefusalSolver(Solver[_RefusalEdits]):
     def _next_trial(
         self, proposed: _RefusalEdits, refusal: CreationRefusal
     ) -> _RefusalEdits | None:
-        """Return the trial with the best edit against a remaining refusal; None to give up."""
+        """Return the proposal with the best edit against a remaining refusal; None to give up."""
         is_new = (refusal.code, refusal.about) not in proposed.addressed
         # If a refusal comes back, its edit has failed. Only a quota can simply be raised again.
         just_raised_quota = bool(proposed.edits) and type(proposed.edits[-1]) is RaiseQuota
@@ -358,10 +358,10 @@ class RefusalSolver(Solver[_RefusalEdits]):
     def _extend_trial(
         self, proposed: _RefusalEdits, refusal: CreationRefusal
     ) -> Iterator[_RefusalEdits]:
-        """Yield the trial with each edit that may end the refusal, the best first."""
+        """Yield the proposal with each edit that may end the refusal, the best first."""
         new_edits = self._possible_edits(proposed, refusal)
         addressed = proposed.addressed | {(refusal.code, refusal.about)}
-        # A trial that has raised a quota prefers to raise quotas for further refusals too.
+        # A proposal that has raised a quota prefers to raise quotas for further refusals too.
         raises_quota = RaiseQuota in map(type, proposed.edits)
         new_edits.sort(
             key=lambda edit: (raises_quota and type(edit) is not RaiseQuota, edit.remedy)
@@ -384,7 +384,7 @@ class RefusalSolver(Solver[_RefusalEdits]):
             yield _RefusalEdits((*kept_edits, last_edit), addressed=addressed)
 
     def _possible_edits(self, proposed: _RefusalEdits, refusal: CreationRefusal) -> list[Edit]:
-        """Return the edits that may end a refusal which remains after the trial's edits."""
+        """Return the edits that may end a refusal which remains after the proposed edits."""
         workload, snapshot = self._apply(proposed.edits)
         edits = list(
             edits_against_refusal(refusal, workload, Admission(snapshot, self._plane.server))

@@ -44,7 +44,7 @@ from kschedx.replay.simulate.world import World
 
 
 def propose_out_of_service_taint(goal: GoalSearch) -> Iterator[ProposedEdits]:
-    """Yield a trial of the same failure, in which the failed nodes get the out-of-service taint.
+    """Yield a proposal of the same failure, in which the failed nodes get the out-of-service taint.
 
     That helps if their pods are never evicted, or stay Terminating and block their replacements.
     """

@@ -37,7 +37,7 @@ from kschedx.model.cluster.managed_by import managed_by
 
 
 class AdmissionSearch(FixSearch):
-    """A Kueue Workload that is not admitted, as `kschedx why` or `kschedx check` has found it."""
+    """The search for a Kueue Workload that is not admitted, in `kschedx why` or `check`."""
 
     evidence: AdmissionEvidence
     diagnosis: AdmissionDiagnosis

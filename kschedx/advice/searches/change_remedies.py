@@ -1,9 +1,8 @@
 """Searches for the fixes for one risk of a planned change, such as a rollout that gets stuck.
 
-The `GoalSearch` is that the risk goes away. Remedies (`advice/remedies`) propose edits, such as a
-lower request or more nodes. Each proposal becomes a `ProposedEdits`: the user's whole change is
-simulated again with those edits. A trial that works gives a `Fix`, a possible fix. Start reading at
-`solve_goal`.
+The goal is that the risk goes away. Remedies (`advice/remedies`) propose edits, such as a lower
+request or more nodes. Each proposal becomes a `ProposedEdits`: the user's whole change is simulated
+again with those edits. Those that work give a `Fix`. Start reading at `solve_goal`.
 
 `goal.rollout` and `goal.drain` are None unless the risk is that a rollout or a drain gets stuck.
 `worst` is the run with the worst order of events. The `subjects` of a simulated world are the
@@ -65,7 +64,7 @@ def has_remedies(code: RiskCode) -> bool:
 
 
 class ChangeRemedySearch(RemedySearch):
-    """What the remedies see of a workload that lacks pods after the user's change.
+    """The search that asks the remedies about a workload that lacks pods after the user's change.
 
     It serves `kschedx try`, the simulations, and the rollouts of `kschedx check`.
     """
@@ -148,7 +147,7 @@ class ChangeSolver(Solver[ProposedEdits]):
     def proposals(self) -> Iterator[ProposedEdits]:
         goal = self.goal
         if goal.risk.code is RiskCode.LOSS and has_volume_in_lost_zone(goal):
-            return  # every trial would fail
+            return  # every proposal would fail
         for proposal in self._proposals:
             proposed = self._edits_of(proposal)
             if not (
@@ -192,7 +191,7 @@ class ChangeSolver(Solver[ProposedEdits]):
         return replace(step, confirm="") if pod_name in step.confirm else step
 
     def replay(self, proposed: ProposedEdits) -> Fix | None:
-        """Return the fix that the trial gives; None if its edits do not work.
+        """Return the fix that the proposal gives; None if its edits do not work.
 
         Other workloads may have the same risk from the same cause. If the edits do not help them
         all, the fix is only for the goal's own workload.
@@ -247,7 +246,7 @@ class ChangeSolver(Solver[ProposedEdits]):
         self.goal.failed[codes] = FailedEdits(codes, failure.message, rollout.run.how_it_ends)
 
     def _edits_that_last(self, proposed: ProposedEdits) -> Edits:
-        """Return the trial's edits, with a lower request if the next rollout needs that."""
+        """Return the proposed edits, with a lower request if the next rollout needs that."""
         goal = self.goal
         lowers_request = isinstance(proposed.edits[0], LowerRequest)
         # `next_rollout` is what stops the rollout after this one, or None if nothing does.
@@ -261,9 +260,9 @@ class ChangeSolver(Solver[ProposedEdits]):
         return find_lasting_cut(proposed.edits, lasts)
 
     def can_come_first(self, fix: Fix) -> bool:
-        """Return whether a fix is good enough to come first, so that later trials get less work."""
+        """Return whether a fix is good enough to come first, so that later ones get less work."""
         if self.goal.drain is not None:
-            return len(fix.edits) == 1  # a later trial may show that a step is needless
+            return len(fix.edits) == 1  # a later proposal may show that a step is needless
         return fix.solves_problem and (self.goal.rollout is None or not any(fix.losses()))
 
 

@@ -29,7 +29,7 @@ _SET_NODES: Final = ManualStep(
 
 
 class AssumedClusterSearch(SearchWithCorrections):
-    """A problem in the made-up cluster of --no-cluster. The real one may have more nodes."""
+    """A search in the made-up cluster of --no-cluster. The real one may have more nodes."""
 
     lacks_node: bool = False
     """Whether it is known without a search that another node would help."""

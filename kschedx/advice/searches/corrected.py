@@ -18,7 +18,7 @@ from kschedx.base.record import replace
 
 
 class SearchWithCorrections(WrappedSearch):
-    """A wrapper of the problem `inner` that also proposes the corrections of the user's change."""
+    """A wrapper of the search `inner` that also proposes the corrections of the user's change."""
 
     corrected: CorrectionResult | None = None
     """The corrections that were found; None if there are none."""

@@ -1,9 +1,9 @@
 """Chooses how to search for the fixes for each kind of finding in applied manifests.
 
 When kschedx simulates an apply, as in `kschedx check`, each finding has facts of its own type, such
-as `PodsWithoutNode`. `SEARCH_BUILDERS` maps that type to a function that builds the problem: the
-object that proposes and simulates fixes for `advise` (`advice/pipeline.py`). Such a function
-returns None if there is nothing to search. A `Target` is a workload or pod in the manifests.
+as `PodsWithoutNode`. `SEARCH_BUILDERS` maps that type to a function that builds the search for
+`advise` (`advice/pipeline.py`). Such a function returns None if there is nothing to search. A
+`Target` is a workload or pod in the manifests.
 """
 
 from collections.abc import Callable, Mapping
@@ -55,7 +55,7 @@ from kschedx.replay.simulate.scenario import PlainChange
 
 
 def _search_for_rollout(facts: AssessedRollout, _: OriginCache) -> FixSearch | None:
-    """Return the problem of a rollout that the manifests start; None if it has no risk."""
+    """Return the search for a rollout that the manifests start; None if it has no risk."""
     result = facts.rollout.result
     if not result.assessment.risks:
         return None
@@ -68,7 +68,7 @@ def _search_for_rollout(facts: AssessedRollout, _: OriginCache) -> FixSearch | N
 
 
 def _search_for_harm(facts: HarmByApply, _: OriginCache) -> FixSearch | None:
-    """Return the problem of the worst harm that the new pods and objects do to a workload.
+    """Return the search for the worst harm that the new pods and objects do to a workload.
 
     Return None if no remedy deals with that kind of risk.
     """
@@ -85,7 +85,7 @@ def _search_for_harm(facts: HarmByApply, _: OriginCache) -> FixSearch | None:
 
 
 def _search_for_pending_pods(facts: PodsWithoutNode, cache: OriginCache) -> FixSearch:
-    """Return the problem of new pods that get no node."""
+    """Return the search for new pods that get no node."""
     target = facts.pending.target
     # `not_created` counts the workload's pods that do not exist yet, and will need a node too.
     if facts.not_created > MAX_PODS_IN_CLUSTER:  # no number of nodes would help
@@ -102,7 +102,7 @@ def _search_for_pending_pods(facts: PodsWithoutNode, cache: OriginCache) -> FixS
 
 
 def _search_for_missing_key(facts: MissingKey, cache: OriginCache) -> FixSearch | None:
-    """Return the problem of new pods that need a ConfigMap, a Secret or a key that is missing.
+    """Return the search for new pods that need a ConfigMap, a Secret or a key that is missing.
 
     For a workload that rolls out, the fixes are simulated. Otherwise they are manual steps.
     """
@@ -121,7 +121,7 @@ def _search_for_missing_key(facts: MissingKey, cache: OriginCache) -> FixSearch 
 
 
 def _search_for_stuck_rollout(applied: SimulatedApply, target: Target) -> FixSearch | None:
-    """Simulate the target's rollout, and return its problem; None unless it gets stuck."""
+    """Simulate the target's rollout, and return its search; None unless it gets stuck."""
     if target.rollable is None:
         return None
     new_or_scaled = tuple(workloads_of(applied.new_or_scaled))
@@ -136,7 +136,7 @@ def _search_for_stuck_rollout(applied: SimulatedApply, target: Target) -> FixSea
 
 
 def _search_for_node_name(facts: WrongNodeName, cache: OriginCache) -> FixSearch | None:
-    """Return the problem of a pod whose spec.nodeName keeps it from starting.
+    """Return the search for a pod whose spec.nodeName keeps it from starting.
 
     The fixes correct a misspelled name or remove the field, if the workload then starts.
     """
@@ -169,7 +169,7 @@ def _search_for_node_name(facts: WrongNodeName, cache: OriginCache) -> FixSearch
 
 
 def _search_for_refused_pods(facts: PodsNotCreated, _: OriginCache) -> FixSearch | None:
-    """Return the problem of a workload whose pods the API server refuses, as for a full quota."""
+    """Return the search for a workload whose pods the API server refuses, as for a full quota."""
     from kschedx.advice.remedies.refusal_search import RefusalSolver
 
     target = facts.target
@@ -201,4 +201,4 @@ SEARCH_BUILDERS: Final[Mapping[type[RiskFacts], Callable[[Any, OriginCache], Fix
     PodsNotCreated: _search_for_refused_pods,
     JobNotAdmitted: _search_for_queued_job,
 }
-"""For each type of facts about a finding, the function that builds its problem."""
+"""For each type of facts about a finding, the function that builds its search."""

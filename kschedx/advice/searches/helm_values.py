@@ -3,8 +3,7 @@
 A fix such as "lower the cpu request" is normally a kubectl patch, which Helm would undo. So this
 module looks for the chart's value that has the same effect, such as `--set
 resources.requests.cpu=500m`. It renders the chart with the argument, and simulates the command
-again to prove that the issue is gone. A candidate is a possible fix. No argument may print a value
-that could be a secret.
+again to prove that the issue is gone. No argument may print a value that could be a secret.
 
 A `CorrectChange` edit mends a mistake in the user's change. Its subclass `TakeBack` gives up a part
 that is no mistake, and `KeepObject` leaves out the deletion of an object.
@@ -75,7 +74,7 @@ _UNINTENDED_RISKS: Final = (RiskCode.REFUSED, RiskCode.DATA_LOSS, RiskCode.EMPTY
 
 
 class HelmSearch(WrappedSearch):
-    """A wrapper of the problem `inner` that gives its fixes as arguments of the Helm command."""
+    """A wrapper of the search `inner` that gives its fixes as arguments of the Helm command."""
 
     issue: Issue
     """The risk or doubt to remove."""

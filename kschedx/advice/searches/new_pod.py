@@ -3,7 +3,7 @@
 `kschedx check` simulates the apply, and this module then asks the same remedies as `kschedx why`
 does for a real Pending pod. The pod exists only in the simulation, so no command may name it. If
 several workloads fail for the same cause, one fix edits them all. A `Target` is a workload or pod
-in the manifests, and a `Fix` is a possible fix.
+in the manifests.
 """
 
 from collections.abc import Sequence
@@ -52,7 +52,7 @@ from kschedx.replay.simulate.scenario import PlainChange
 
 
 class NewPodSearch(FixSearch):
-    """A pod that is Pending in the simulated cluster, after all manifests have been applied."""
+    """The search for a pod that is Pending once all manifests are applied in a simulation."""
 
     finding: PodsWithoutNode
     """The finding: the pods without a node, and the other workloads with the same cause."""

@@ -50,7 +50,7 @@ def fixes_for_origin(
 ) -> Fixes:
     """Return the fixes for the author of the object that `origin` names.
 
-    Without `search`, there are only fixes that need no simulation. `corrected` has the corrections
+    Without `cache`, there are only fixes that need no simulation. `corrected` has the corrections
     that were found for a mistake in the manifests. `is_cluster_assumed` is true for `check
     --no-cluster`, and `lacks_node` if it is known that one more assumed node would help.
     """
@@ -72,7 +72,7 @@ def search_for_author(
     is_cluster_assumed: bool = False,
     lacks_node: bool = False,
 ) -> FixSearch:
-    """Return the problem that `fixes_for_origin` solves. The parameters are the same."""
+    """Return the search that `fixes_for_origin` runs. The parameters are the same."""
     search = _search_for(origin, cache)
     if not isinstance(search, KnownFixes):
         search = _SearchForAuthor(search)
@@ -82,7 +82,7 @@ def search_for_author(
 
 
 class _SearchForAuthor(WrappedSearch):
-    """A problem whose fixes are made in manifests."""
+    """A search whose fixes are made in manifests."""
 
     def propose(self, review: Review) -> Iterator[Fix]:
         for fix in self.inner.propose(review):
@@ -97,7 +97,7 @@ class _InManifests(WrappedContext):
 
 
 def _search_for(origin: RiskOrigin, cache: OriginCache | None) -> FixSearch:
-    """Return the problem for the origin's type of facts: with known steps, or with a search."""
+    """Return the search for the origin's type of facts, which may only list known steps."""
     from kschedx.advice.remedies.manifest_steps import (
         MANUAL_FIXES_BY_FACTS,
         manual_fixes_for_origin,

@@ -1,8 +1,8 @@
 """Finds and describes the fixes for a pod that is Pending now, once its cause is diagnosed.
 
 This answers the second half of `kschedx why POD`: what can be done? `advise` (`advice/pipeline.py`)
-calls `propose` for candidates, which are possible fixes, then judges and orders them, and calls
-`word` for their text. The card is the answer that is shown by default, with up to three fixes.
+calls `propose`, and then judges, orders and describes the fixes. The card is the answer that is
+shown by default, with up to three fixes.
 
 `evidence.what_if` has results of scheduling the pod without certain others: `outdated` is set if
 the pod is stuck with an earlier template, and `deadlock` if its rollout's old pods are in its way.
@@ -55,7 +55,7 @@ _MAX_WARNINGS: Final = 2
 
 
 class PodSearch(FixSearch):
-    """A pod that waits in the cluster, as `kschedx why` and `kschedx preempt` examine it."""
+    """The search for a pod that waits in the cluster, for `kschedx why` and `kschedx preempt`."""
 
     investigation: Investigation
     """The pod's diagnosis, with the evidence for it."""
@@ -72,7 +72,7 @@ class PodSearch(FixSearch):
     That is needed if the answer does not already list the pods that are evicted without a fix.
     """
     is_second_cause: bool = False
-    """Whether this problem is the second of two causes that keep the pod Pending.
+    """Whether it is for the second of two causes that keep the pod Pending.
 
     Its fixes are not simulated, because the first cause would defeat them all.
     """

@@ -1,12 +1,11 @@
 """Asks all remedies for fixes for one Pending pod, and simulates what they propose.
 
-A remedy (`advice/remedies`) proposes one kind of fix, such as a lower request or a toleration. All
-that it sees of the trouble is an `RemedySearch`. The incidents here test a proposal by making its
-edits in the cluster in which the pod waits, and simulating how far the workload then gets: the
-outcome. Start reading at `PodRemedySearch.solve`.
+A remedy (`advice/remedies`) proposes one kind of fix, such as a lower request or a toleration. The
+searches here test a proposal by making its edits in the cluster in which the pod waits, and
+simulating how far the workload then gets: the outcome. Start reading at `PodRemedySearch.solve`.
 
-`outcome(())`, with no edits, is what happens if nobody acts. A fix is `complete` if its outcome
-solves the whole problem, and `is_partial` if the outcome shows that it does not.
+`outcome(())`, with no edits, is what happens if nobody acts. A fix `is_partial` if its outcome
+shows that it does not solve the whole problem.
 """
 
 from collections.abc import Iterable
@@ -38,7 +37,7 @@ _MAX_COPIES: Final = 1000
 
 
 class PodRemedySearch(RemedySearch):
-    """A pod that waits in the cluster now, for `kschedx why` and `kschedx preempt`."""
+    """The search for a pod that waits now, for `kschedx why` and `kschedx preempt`."""
 
     def __init__(
         self, review: Review, scheduler: Scheduler, outcomes: OutcomeSimulator | None
@@ -158,7 +157,7 @@ class PodRemedySearch(RemedySearch):
 
 
 class NewPodRemedySearch(PodRemedySearch):
-    """A new pod of the manifests that `kschedx check` has applied in a simulation."""
+    """The search for a new pod of the manifests that `kschedx check` applies in a simulation."""
 
     more_pods: int = 0
     """The number of further pods like this one that need a node, but are not in the cluster."""

@@ -1,10 +1,9 @@
 """Finds and describes the fixes for the worst risk of a planned change.
 
 The change is a rollout, a drain, a failure of nodes, a script or manifests. A risk is something bad
-that its simulation has shown, such as "the rollout of web gets stuck". A `GoalSearch` stands for
-removing one risk: it simulates the change again with proposed edits. `advise`
-(`advice/pipeline.py`) calls the methods of `ChangeSearch`, beginning with `propose`, which returns
-candidates (possible fixes).
+that its simulation has shown, such as "the rollout of web gets stuck". A `GoalSearch` is for one
+risk: it simulates the change again with proposed edits. `advise` (`advice/pipeline.py`) calls the
+methods of `ChangeSearch`, beginning with `propose`.
 
 `goal.rollout` and `goal.drain` are None unless the risk is that a rollout or a drain gets stuck. A
 risk's `origin` is the written object that causes it, if any. The `subjects` of a simulated world
@@ -60,7 +59,7 @@ _MAX_GOALS: Final = 8
 
 
 class ChangeSearch(FixSearch):
-    """The problem of removing one risk. If no edit does, the next risks are tried."""
+    """The search for the fixes of a change's worst risk. If it has none, the next are tried."""
 
     risk: Risk
     """The risk that the answer is about."""
@@ -71,16 +70,16 @@ class ChangeSearch(FixSearch):
     make_origin_search: Callable[[RiskOrigin], FixSearch] = lambda origin: KnownFixes(
         manual_fixes_for_origin(origin)
     )
-    """The function that builds the problem of the risk's origin: the object that causes it.
+    """The function that builds the search for the risk's origin: the object that causes it.
 
-    That problem is asked for candidates if the remedies find no fix.
+    That search is asked if the remedies find no fix.
     """
     _searched_goals: list[GoalSearch] = field(default_factory=list)
     """The goals that have been searched; only the one that gave the fixes, once there is one."""
 
     @classmethod
     def of_change(cls, result: ChangeResult, *, wants_all: bool) -> Self:
-        """Create the problem of a change that has risks.
+        """Create the search for a change that has risks.
 
         `wants_all` says whether to search also for the fixes that only --details shows.
         """

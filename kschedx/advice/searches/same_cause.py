@@ -1,7 +1,7 @@
 """Groups the workloads that a change puts at risk by cause, so that one fix serves them all.
 
 For example, a new taint keeps the next pods of five Deployments off their nodes. Each Deployment
-has a `GoalSearch`: to remove its risk. `merge_goals_by_cause` merges the five goals into one, and
+has a goal: to remove its risk. `merge_goals_by_cause` merges the five goals into one, and
 `joint_fix` describes one fix for all five workloads.
 """
 

@@ -105,7 +105,7 @@ def _find_corrections(change: CorrectableChange, issue: Issue) -> CorrectionResu
 
 
 def _search_for_origin(origin: RiskOrigin) -> FixSearch:
-    """Return the problem of the written object that causes a risk."""
+    """Return the search for the written object that causes a risk."""
     return search_for_author(origin, OriginCache())
 
 

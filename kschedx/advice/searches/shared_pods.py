@@ -44,7 +44,7 @@ _MAX_MODELS: Final = 3
 
 
 class SharedPodsSearch(FixSearch):
-    """The problem of giving a node to all of `pods`, which lack the same room."""
+    """The search that gives a node to all of `pods`, which lack the same room."""
 
     pods: Sequence[Pod]
     cluster: ClusterView

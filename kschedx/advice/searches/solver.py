@@ -1,4 +1,4 @@
-"""The problem whose fixes come from one function, as for a gang or for refused pods."""
+"""The search whose fixes come from one function, as for a gang or for refused pods."""
 
 from collections.abc import Callable, Iterable, Iterator
 
@@ -11,7 +11,7 @@ from kschedx.base.record import replace
 
 
 class SolverSearch(FixSearch):
-    """A problem whose fixes all concern one pod."""
+    """A search whose fixes all concern one pod."""
 
     solve: Callable[[Review], Iterable[Fix]]
     """The function that yields the candidates. The `Review` tells it which would be dropped."""

@@ -3,7 +3,7 @@
 `kschedx why` may find that the API server refuses the workload's pods, that it is suspended, that
 it selects no node, or that its pods are not Ready. The diagnosis has manual steps for each case.
 This module replaces them with simulated fixes where it can, such as a higher quota or a rollback.
-`advise` (`advice/pipeline.py`) calls the methods; a candidate is a possible fix.
+`advise` (`advice/pipeline.py`) calls the methods.
 """
 
 from collections.abc import Callable, Sequence
@@ -49,7 +49,7 @@ from kschedx.replay.simulate.controllers.templates import pod_from_template
 
 
 class WorkloadSearch(FixSearch):
-    """A workload that `kschedx why` has diagnosed as a whole, and not through one of its pods."""
+    """The search for a workload that `kschedx why` has diagnosed as a whole, not by a pod."""
 
     investigation: Investigation
     """The workload's diagnosis, with the evidence for it."""

@@ -1,4 +1,4 @@
-"""Base classes for a problem or a context that changes only one thing about another."""
+"""Base classes for a search or a context that changes only one thing about another."""
 
 from kschedx.advice.fix import Fix, FixContext
 from kschedx.advice.fixes import Fixes
@@ -9,7 +9,7 @@ from kschedx.base.record import cached_property
 
 
 class WrappedSearch(FixSearch):
-    """A problem that adds to the fixes of `inner`, or delivers them in another way."""
+    """A search that adds to the fixes of `inner`, or delivers them in another way."""
 
     inner: FixSearch
 

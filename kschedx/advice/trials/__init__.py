@@ -1,6 +1,6 @@
-"""Tests possible fixes in simulations, and holds what is known about the problem to be fixed.
+"""Tests proposed edits in simulations, which gives each fix its `Trial`.
 
-A trial is a set of edits, such as "lower the cpu request", that is simulated to see if it works.
-Begin with `search.py`, which describes a problem to the code that proposes edits. `outcomes.py`
-simulates edits in the cluster as it is, and `goal.py` together with the user's planned change.
+Begin with `remedy_search.py`, which is what a remedy sees of a search. `outcomes.py` simulates
+edits in the cluster as it is, and `goal.py` together with the user's planned change. `search.py`
+has the loop that tests proposals in turn, and `review.py` applies the rules to them.
 """

@@ -1,4 +1,4 @@
-"""Tells how a possible fix (a candidate) relates to the recent changes that caused the problem.
+"""Tells how a fix relates to the recent changes that caused the problem.
 
 Those changes are the culprit, and each is a `Suspect`, such as "Deployment batch was scaled from 2
 to 20 replicas". The rules and the order of fixes ask here whether a candidate takes such a change

@@ -1,4 +1,4 @@
-"""Builds the user's planned change anew with the edits of a possible fix, for a simulation.
+"""Builds the user's planned change anew with the edits of a fix, for a simulation.
 
 Where an edit goes depends on what it changes. A new node exists before the change. An edit of a
 workload that the change writes becomes part of the change, whereas any other workload is rolled out
@@ -27,7 +27,7 @@ from kschedx.replay.simulate.scenario import PlainChange, Scenario, Simulated
 def edit_change(
     goal: RiskOfChange, proposed: ProposedEdits, edits_of_others: Mapping[Owner, Edits]
 ) -> tuple[Scenario, Simulated | None]:
-    """Return the user's change with the trial's edits, and the preparation for it.
+    """Return the user's change with the proposed edits, and the preparation for it.
 
     To edit a workload that the change does not write starts a rollout of its own. The preparation
     simulates such rollouts before the change, and is None if there are none.

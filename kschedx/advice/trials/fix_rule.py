@@ -1,4 +1,4 @@
-"""`FixRule`, a named reason for which a possible fix (a candidate) is not offered.
+"""`FixRule`, a named reason for which a fix is not offered.
 
 Users see the rules when they ask why an obvious fix is missing. A rule either drops a candidate, or
 only moves it from the card, which is the short answer, to the output of --details. This module has

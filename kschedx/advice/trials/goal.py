@@ -46,7 +46,7 @@ from kschedx.replay.simulate.scenario import Simulated
 
 
 class GoalSearch(RiskOfChange):
-    """The task of removing one risk. The search for fixes records its progress in it."""
+    """The search for edits that remove one risk, with all that it has simulated so far."""
 
     result: ChangeResult | None = None
     """The risks that were found in `run`, if they are at hand; otherwise they are found again."""
@@ -67,7 +67,7 @@ class GoalSearch(RiskOfChange):
     obstacles: dict[frozenset[FunnelStage], Evidence] = field(default_factory=dict)
     """A Pending pod for each kind of cause that a rollout meets while nodes are added for it."""
     simulations: dict[tuple[Edits, Owner, bool], SimulatedEdits] = field(default_factory=dict)
-    """The cache of `simulate`, by the trial's edits, its workload and its `is_for_one_workload`."""
+    """The cache of `simulate`, by the edits, their workload and `is_for_one_workload`."""
 
     @classmethod
     def of_rollout(cls, stuck: StuckRollout) -> GoalSearch:
@@ -129,11 +129,11 @@ class GoalSearch(RiskOfChange):
 
     @cached_property
     def without_edits(self) -> SimulatedEdits:
-        """The change as the user has planned it, in the form of a trial without edits."""
+        """The change as the user has planned it, in the form of a proposal without edits."""
         return SimulatedEdits(self, ProposedEdits(()), self.run)
 
     def simulate(self, proposed: ProposedEdits) -> SimulatedEdits:
-        """Simulate the change with the trial's edits. The result is cached.
+        """Simulate the change with the proposed edits. The result is cached.
 
         It runs in the order of events that had the risk. If the edits work there, it also runs in
         the least favourable order, and that run is returned if they fail in it.
@@ -159,7 +159,7 @@ class GoalSearch(RiskOfChange):
         return self.simulations[key]
 
     def edits_of_others(self, proposed: ProposedEdits) -> dict[Owner, Edits]:
-        """Return the trial's edits, adapted to each workload of `same_cause_goals` they fit."""
+        """Return the proposed edits, adapted to each workload of `same_cause_goals` they fit."""
         if (
             proposed.is_for_one_workload
             or proposed.scenario
@@ -179,9 +179,9 @@ class GoalSearch(RiskOfChange):
         return edits_by_owner
 
     def is_as_good(self, proposed: ProposedEdits, edits: Edits) -> bool:
-        """Return whether `edits` reach the goal, at no higher cost than the trial's own edits.
+        """Return whether `edits` reach the goal, at no higher cost than the proposal's own edits.
 
-        If the trial's own edits fail, it is enough that `edits` reach the goal.
+        If the proposal's own edits fail, it is enough that `edits` reach the goal.
         """
         original = self.simulate(proposed)
         variant = self.simulate(replace(proposed, edits=edits))
@@ -205,7 +205,7 @@ class GoalSearch(RiskOfChange):
         )
 
     def tested(self, proposed: ProposedEdits) -> Fix:
-        """Return the trial as a possible fix, with its outcome and any reason not to make it."""
+        """Return the proposal as a fix, with its outcome and any reason not to make it."""
         tried = self.simulate(proposed)
         edits = proposed.edits
         model = proposed.source_fix
@@ -222,14 +222,14 @@ class GoalSearch(RiskOfChange):
             fix = replace(fix, trial=fix.trial.compared_with(self.run.effects))
         if tried.owner != self.owner and tried.owner in self.run.world.subjects:
             fix = replace(fix, other_workload=tried.owner)
-        # The edits of a trial with a `source_fix` are already known to be harmless.
+        # The edits of a proposal with a `source_fix` are already known to be harmless.
         unchecked_edits = () if model else edits
         return fix.with_harm(
             forbidden_reason(unchecked_edits, self.pod(proposed.owner), self.cluster)
         )
 
     def kind_of(self, proposed: ProposedEdits) -> RemedyKind:
-        """Return the kind of fix that the trial would be."""
+        """Return the kind of fix that the proposal would be."""
         # The kind of a cut depends on its amount, which the search may have changed since
         # `source_fix`.
         if proposed.source_fix is not None and not isinstance(proposed.edits[0], LowerAmount):

@@ -25,7 +25,7 @@ from kschedx.replay.simulate.experiment import WantedOutcome
 from kschedx.replay.simulate.outcome import Outcome
 
 Proposal = Edits | ProposedEdits | Fix
-"""What a remedy yields: edits to simulate, or a candidate fix that it has tested itself."""
+"""What a remedy yields: edits to simulate, or a fix that it has tested itself."""
 
 
 class RemedySearch(ABC):

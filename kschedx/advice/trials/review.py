@@ -1,8 +1,8 @@
-"""Applies the rules to the possible fixes (candidates) for one problem, and records the losers.
+"""Applies the rules to the fixes for one problem, and records the losers.
 
 A rule says, for example, that no fix may take back a change which protects the cluster. It either
-drops a candidate, or moves it from the short answer to the output of --details. The record lets
-the answer say why an obvious fix is missing.
+drops a candidate, or moves it from the short answer to the output of --details. The record lets the
+answer say why an obvious fix is missing.
 """
 
 from collections.abc import Iterable, Sequence

@@ -1,12 +1,12 @@
 """The loop that searches for fixes share: it tests sets of edits in turn, within a work limit.
 
-A `Solver` knows one kind of problem, such as a Pending pod. It yields trials, each a set of edits
-like "lower the cpu request", and tests them. `search` skips the trials that cannot improve on the
-fixes so far, and stops when the work is used up. The card is the short answer, which has places
-for only a few fixes.
+A `Solver` knows one kind of problem, such as a Pending pod. It yields proposals, each a set of
+edits like "lower the cpu request", and tests them. `search` skips the proposals that cannot improve
+on the fixes so far, and stops when the work is used up. The card is the short answer, which has
+places for only a few fixes.
 
-A trial can lose to the earlier fixes at two points: before its replay (`_is_pointless`), judged by
-its edits alone, and after it (`_is_redundant`), judged by the fix that it has become.
+A proposal can lose to the earlier fixes at two points: before its replay (`_is_pointless`), judged
+by its edits alone, and after it (`_is_redundant`), judged by the fix that it has become.
 """
 
 from __future__ import annotations
@@ -74,10 +74,10 @@ class Solver(Generic[T]):
         raise NotImplementedError
 
     def replay(self, proposed: T) -> Fix | T | None:
-        """Test the trial's edits, and return a fix if they work.
+        """Test the proposed edits, and return a fix if they work.
 
-        Otherwise, return an extended trial to test next, or None to give up. If the fix must not be
-        made, its `harm` has the reason, from the rules in `kschedx.advice.harm`.
+        Otherwise, return an extended proposal to test next, or None to give up. If the fix must not
+        be made, its `harm` has the reason, from the rules in `kschedx.advice.harm`.
         """
         raise NotImplementedError
 
@@ -86,7 +86,7 @@ class Solver(Generic[T]):
         return remedy_kind_of(edits)
 
     def can_come_first(self, fix: Fix) -> bool:
-        """Return whether a fix is good enough to come first, so that later trials get less work."""
+        """Return whether a fix is good enough to come first, so that later ones get less work."""
         return fix.solves_problem
 
 
@@ -94,9 +94,9 @@ class SearchLimits(Record):
     """Limits on the fixes that a search keeps."""
 
     only_shown: bool = False
-    """Whether to skip the trials that could get no place on a card."""
+    """Whether to skip the proposals that could get no place on a card."""
     with_details: bool = True
-    """False to also skip the trials that only --details would show."""
+    """False to also skip the proposals that only --details would show."""
     is_solved: bool = False
     """Whether another search has found a complete fix for the card."""
     max_fixes: float = math.inf
@@ -111,7 +111,7 @@ class SearchLimits(Record):
 def search(
     solver: Solver[T], limits: SearchLimits, review: Review, known: Sequence[Fix] = ()
 ) -> list[Fix]:
-    """Test the solver's trials in order, and return the fixes that work, the harmful ones last.
+    """Test the solver's proposals in order, and return the fixes that work, the harmful ones last.
 
     `review` has the rules that a fix must pass, and records why the others have lost. `known` are
     the fixes of an earlier search. They count toward the limits, and are not returned.
@@ -130,7 +130,7 @@ def search(
             if not review.is_worth_simulating(untested, fixes, with_details=with_details):
                 continue
 
-            # The result is either a fix, or the rule by which the trial loses.
+            # The result is either a fix, or the rule by which the proposal loses.
             result: Fix | FixRule = NO_PLACE
             if not limits.only_shown or would_be_shown(untested.remedy_kind, card_fixes):
                 result = _replayed(
@@ -160,7 +160,7 @@ def search(
 def _replayed(
     solver: Solver[T], proposed: T, limits: SearchLimits, fixes: Sequence[Fix], review: Review
 ) -> Fix | FixRule:
-    """Test a trial and its extensions. Return the fix that works, or the rule by which it loses."""
+    """Test a proposal and its extensions. Return the fix that works, or the rule against it."""
     while not _is_pointless(proposed.edits, fixes, limits):
         stop_if_out_of_work()
         charge_work(Units.FIX_TRIED)

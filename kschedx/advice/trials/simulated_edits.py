@@ -58,7 +58,7 @@ if TYPE_CHECKING:
 
 
 class SimulatedEdits(Record, dict=True):
-    """The simulation of the user's change with one trial's edits, in one order of events."""
+    """The simulation of the user's change with proposed edits, in one order of events."""
 
     goal: GoalSearch
     proposed: ProposedEdits
@@ -76,7 +76,7 @@ class SimulatedEdits(Record, dict=True):
 
     @property
     def owner(self) -> Owner:
-        """The workload that the trial's edits change."""
+        """The workload that the proposed edits change."""
         return self.proposed.owner or self.goal.owner
 
     @cached_property
@@ -264,7 +264,7 @@ class SimulatedEdits(Record, dict=True):
 
     @cached_property
     def reaches_goal(self) -> bool:
-        """Whether the risk is gone for all workloads that the trial is for."""
+        """Whether the risk is gone for all workloads that the proposal is for."""
         return self.reaches_own_goal and (
             self.proposed.is_for_one_workload or not self.still_failing
         )

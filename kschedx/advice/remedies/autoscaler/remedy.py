@@ -1,11 +1,10 @@
 """Proposes the fixes with which Cluster Autoscaler or Karpenter adds a node for a Pending pod.
 
 A fix raises the limit of a node pool, widens the pool's requirements, or lets the pod tolerate the
-pool's taints. The `RemedySearch` is the workload in trouble, with the fixes that other remedies
-have found so far. `evidence.scale_up` is what the autoscaler would do, according to a replay or to
-its own events.
+pool's taints. `search.fixes` are the fixes that other remedies have found so far.
+`evidence.scale_up` is what the autoscaler would do, according to a replay or to its own events.
 
-An incident `is_foreseen` if it has not happened yet, and `is_tested_with_change` if edits are
+A problem `is_foreseen` if it has not happened yet. A search `is_tested_with_change` if edits are
 tested by simulating the user's whole change with them.
 """
 

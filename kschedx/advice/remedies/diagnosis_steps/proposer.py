@@ -35,7 +35,7 @@ class Proposer:
         return ()
 
     def edits(self, evidence: Evidence) -> Iterable[Edits]:
-        """Yield candidate fixes, each a set of edits. The search for fixes tries them first.
+        """Yield sets of edits. The search for fixes tries them first.
 
         By default, each candidate corrects one value that the diagnosis takes for a typo.
         """

@@ -1,6 +1,5 @@
 """The remedy that offers the manual steps for a waiting pod's diagnosis.
 
-A remedy is one source of fixes for an `RemedySearch`, which is a workload whose pods do not run.
 Most remedies propose edits that a simulation then tests. This one offers the advice that cannot be
 simulated, such as "Install the driver" if the pod's DeviceClass does not exist.
 """
@@ -21,7 +20,7 @@ from kschedx.base.record import replace
 
 
 def _propose(search: RemedySearch) -> Iterator[Proposal]:
-    """Yield a candidate fix for each manual step that the pod's diagnosis calls for."""
+    """Yield a fix for each manual step that the pod's diagnosis calls for."""
     investigation = search.problem.investigation
     if investigation is None:
         return

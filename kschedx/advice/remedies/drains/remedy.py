@@ -129,10 +129,10 @@ class _FixBuilder(Record):
     """A pod for each budget that stops the drain, so that one fix can deal with all."""
     remedies: Sequence[DrainRemedy]
     room_cache: dict[object, list[Edits]] = field(default_factory=dict)
-    """The results of the searches for new nodes or moves, which all trials share."""
+    """The results of the searches for new nodes or moves, which all proposals share."""
 
     def candidates(self) -> Iterator[ProposedEdits]:
-        """Yield the trials with which the drain finishes, then shorter versions of the fixes."""
+        """Yield the proposals with which the drain finishes, then shorter versions of the fixes."""
         empty = DrainEdits((), plan=self.stuck.maintenance, preferred=self.remedies[0])
         for remedy in self.remedies:
             yield from self._complete(replace(empty, preferred=remedy))
@@ -172,7 +172,7 @@ class _FixBuilder(Record):
             proposed = extended
             candidate, simulated = self._simulate(proposed)
             if not _is_stuck(simulated):
-                # Without its preferred remedy, a trial only repeats what the first one has tried.
+                # Without its preferred remedy, a proposal only repeats the first one.
                 if proposed.used_preferred or proposed.preferred == self.remedies[0]:
                     yield self._with_another_node(proposed, simulated) or candidate
                 return
@@ -180,10 +180,10 @@ class _FixBuilder(Record):
     def _with_another_node(
         self, proposed: DrainEdits, simulated: SimulatedMaintenance
     ) -> ProposedEdits | None:
-        """Return the trial with one more new node, if it leaves pods Pending and that cures it.
+        """Return the proposal with one more new node, if it leaves pods Pending and that cures it.
 
-        The pods of a later edit, such as an extra replica, can take the room that the trial's first
-        edit has added for the evicted pods. Return None if that is not the case.
+        The pods of a later edit, such as an extra replica, can take the room that the proposal's
+        first edit has added for the evicted pods. Return None if that is not the case.
         """
         first_edit = proposed.edits[0]
         if not (
@@ -199,7 +199,7 @@ class _FixBuilder(Record):
         return None if _is_stuck(after) or after.left_pending else candidate
 
     def _simulate(self, proposed: DrainEdits) -> tuple[ProposedEdits, SimulatedMaintenance]:
-        """Return the trial in the form that the search takes, and its simulated drain."""
+        """Return the proposal in the form that the search takes, and its simulated drain."""
         candidate = ProposedEdits(proposed.edits, scenario=proposed.plan, steps=proposed.steps)
         simulated = cast("SimulatedMaintenance", self.goal.simulate(candidate).simulated_part)
         # With the edits, an upgrade may get further, and then exceed the service's time limit
@@ -235,7 +235,7 @@ class _FixBuilder(Record):
     def _extend(
         self, proposed: DrainEdits, simulated: SimulatedMaintenance, blocked: UnevictedPod
     ) -> DrainEdits | None:
-        """Return the trial with an edit that should let the pod `blocked` leave its node.
+        """Return the proposal with an edit that should let the pod `blocked` leave its node.
 
         Return None if no remedy applies to that pod.
         """

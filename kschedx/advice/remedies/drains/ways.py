@@ -79,7 +79,7 @@ _SKIP_WAIT_SECONDS: Final = 60
 
 
 class DrainEdits(ProposedEdits, kw_only=True):
-    """A candidate fix for a blocked drain."""
+    """The proposed edits for a blocked drain."""
 
     plan: Maintenance
     """The drain or upgrade to simulate, with the effects of the edits."""
@@ -89,7 +89,7 @@ class DrainEdits(ProposedEdits, kw_only=True):
     """Whether the remedy `preferred`, such as adding a node, is already part of this fix."""
     steps: tuple[Step, ...] = ()
     allowed_edits: frozenset[object] | None = None
-    """The `edit_identity` of each edit that the trial may use; None allows all edits."""
+    """The `edit_identity` of each edit that the proposal may use; None allows all edits."""
 
     @property
     def is_allowed(self) -> bool:
@@ -98,7 +98,7 @@ class DrainEdits(ProposedEdits, kw_only=True):
         )
 
     def with_edit(self, edit: Edit, plan: Maintenance, step: Step) -> DrainEdits:
-        """Return a copy of this candidate fix with one more edit and its instruction, `step`.
+        """Return a copy of this proposal with one more edit and its instruction, `step`.
 
         If the last instruction is a kubectl drain command, it stays last.
         """
@@ -113,7 +113,7 @@ class DrainEdits(ProposedEdits, kw_only=True):
         )
 
     def without_edits(self, kind: type[Edit]) -> DrainEdits:
-        """Return a copy of this candidate fix without the edits of type `kind`.
+        """Return a copy of this proposal without the edits of type `kind`.
 
         Their instructions for the user are dropped too. Their effect on the simulated drain
         (`plan`) stays.
@@ -126,10 +126,10 @@ class DrainEdits(ProposedEdits, kw_only=True):
 
 
 def edit_identity(edit: Edit) -> object:
-    """Return a key by which to recognize an edit in another trial.
+    """Return a key by which to recognize an edit in another proposal.
 
-    The fields of `AddDrainOptions` and `OrderNodes` change as a trial grows, so their code is the
-    key.
+    The fields of `AddDrainOptions` and `OrderNodes` change as a proposal grows, so their code is
+    the key.
     """
     return edit.code if isinstance(edit, AddDrainOptions | OrderNodes) else edit
 
@@ -162,7 +162,7 @@ class PodRemedies(Record):
     """The drain with the edits so far. The pod `blocked` stops it."""
     blocked: UnevictedPod
     room_cache: dict[object, list[Edits]]
-    """The results of the searches for room so far. Most trials ask for the same."""
+    """The results of the searches for room so far. Most proposals ask for the same."""
 
     @property
     def plan(self) -> Maintenance:
@@ -191,7 +191,7 @@ class PodRemedies(Record):
     def _with_options(
         self, options: DrainOptions, added: tuple[str, ...], losing_data: tuple[str, ...] = ()
     ) -> DrainEdits:
-        """Return the trial with these drain options, merged with those that it has added before.
+        """Return the proposal with these drain options, merged with those that it has added before.
 
         `added` has the new flags, and `losing_data` the pods whose emptyDir data they delete.
         """
@@ -396,7 +396,7 @@ class PodRemedies(Record):
         return [search.find_moves(at_any_price=False)]
 
     def _with_room(self, find: Callable[[PodRemedies], list[Edits]]) -> Iterator[DrainEdits]:
-        """Yield a trial for each set of edits that `find` returns, unless it adds nothing new."""
+        """Propose each set of edits that `find` returns, unless it adds nothing new."""
         # The id is a safe key, because the search keeps all its simulations alive.
         key = find, self.proposed.edits, id(self.simulated)
         if key not in self.room_cache:
@@ -504,14 +504,14 @@ class PodRemedies(Record):
             if managed := self.simulated.operators.writer_of(key):
                 yield key, managed
 
-    # Helpers that add an edit to the trial.
+    # Helpers that add an edit to the proposal.
 
     def _with_new_edit(self, edit: Edit, plan: Maintenance) -> Iterator[DrainEdits]:
         if edit not in self.proposed.edits:
             yield self.proposed.with_edit(edit, plan, self._step_for(edit, self.plan))
 
     def _with_budget_edit(self, edit: BudgetEdit) -> Iterator[DrainEdits]:
-        """Yield the trial with an edit of a budget, unless that is futile or changes nothing."""
+        """Yield the proposal with an edit of a budget, unless that is futile or changes nothing."""
         plan = self.plan
         if edit in self.proposed.edits or edit.budget not in plan.snapshot.all(PodDisruptionBudget):
             return
@@ -525,7 +525,7 @@ class PodRemedies(Record):
             yield from self._with_new_edit(edit, replace(plan, snapshot=changed))
 
     def _with_workload_edit(self, edit: Edit, changed: Rollable) -> DrainEdits:
-        """Return the trial plus an edit that changes a workload.
+        """Return the proposal plus an edit that changes a workload.
 
         The workload is changed before the first node is drained.
         """

@@ -60,9 +60,9 @@ def _is_real(pod: PodView) -> bool:
 
 
 def propose_moves_before_change(goal: GoalSearch) -> Iterator[ProposedEdits]:
-    """Yield a trial of harmless moves to make before the user's change, so that its pods fit.
+    """Yield a proposal of harmless moves to make before the user's change, so that its pods fit.
 
-    The trial has no edits if no such moves are found.
+    The proposal has no edits if no such moves are found.
     """
     from kschedx.advice.remedies.new_nodes.room_for_change import (
         room_search_for,  # it is slow to import

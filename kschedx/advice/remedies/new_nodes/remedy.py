@@ -61,7 +61,7 @@ def _extend_to_whole_rollout(search: RemedySearch) -> Iterator[Proposal]:
 
 
 def propose_nodes_before_change(goal: GoalSearch) -> Iterator[ProposedEdits]:
-    """Yield a trial that adds nodes before the user's change, so that no pod stays Pending.
+    """Yield a proposal that adds nodes before the user's change, so that no pod stays Pending.
 
     The nodes are for all workloads that lose pods or, if that fails, only for the goal's workload.
     If a stuck rollout still has no fix after that, moves of other pods are tried at any price.
@@ -83,7 +83,7 @@ def propose_nodes_before_change(goal: GoalSearch) -> Iterator[ProposedEdits]:
         if not edits and (narrower_search := room_search_for(goal, for_others_too=False)):
             edits = narrower_search.find()
         yield ProposedEdits(edits, is_exact=True)
-    # The caller has tested the trial above by now, and has put it in `goal.working` if it works.
+    # The caller has tested the proposal above by now. If it works, it is in `working_fixes`.
     if not goal.working_fixes and goal.rollout is not None:
         yield ProposedEdits(search.find_moves(at_any_price=True), is_exact=True)
 

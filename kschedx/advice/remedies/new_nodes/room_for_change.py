@@ -1,9 +1,8 @@
 """Sets up the search for the new nodes, or moves of pods, that the user's change needs.
 
-A `GoalSearch` is one risk of the change that a fix should remove, such as a stuck rollout.
-`RoomSearch` searches by simulating the change again and again, and this module connects the two. It
-also records why pods stay Pending on the way, so that the answer can say what would stop the
-rollout next.
+The goal is to remove one risk of the change, such as a stuck rollout. `RoomSearch` searches by
+simulating the change again and again, and this module connects the two. It also records why pods
+stay Pending on the way, so that the answer can say what would stop the rollout next.
 """
 
 from collections.abc import Sequence

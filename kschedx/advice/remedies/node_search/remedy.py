@@ -1,8 +1,8 @@
 """Starts the search for edits that get a waiting pod a node, those of its diagnosis first.
 
-An edit is one change to the pod or the cluster, such as a new toleration. An `RemedySearch` is the
-workload in trouble, with the fixes so far, and its `Investigation` has the pod's diagnosis. If the
-pod has a node but does not start, only the diagnosis's edits are tested, on the pod's replacement.
+An edit is one change to the pod or the cluster, such as a new toleration. The problem's
+`investigation` has the pod's diagnosis. If the pod has a node but does not start, only the
+diagnosis's edits are tested, on the pod's replacement.
 """
 
 from __future__ import annotations

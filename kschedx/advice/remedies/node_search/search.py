@@ -3,8 +3,8 @@
 Each set is tested twice. A replay runs the scheduler once for the edited pod, which is cheap. If
 the pod gets a node, a simulation then shows how far its whole workload gets, and at what cost to
 others. Siblings are the other Pending pods of the same controller. The card is the short answer,
-which shows only the best few fixes. A fix is `complete` if it solves the whole problem, and
-"partial" if it is shown to fall short. A "repair" corrects the diagnosed cause, such as a typo.
+which shows only the best few fixes. A fix is "partial" if it is shown to fall short. A "repair"
+corrects the diagnosed cause, such as a typo.
 """
 
 from __future__ import annotations

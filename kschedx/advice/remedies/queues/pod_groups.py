@@ -99,7 +99,7 @@ class GroupSolver(Solver[ProposedEdits]):
             yield ProposedEdits(with_whole_resizes(edits, self.cluster, self.pending_pod()))
 
     def replay(self, proposed: ProposedEdits) -> Fix | None:
-        """Return the trial as a fix with the mildest amounts; None if it starts no further pod."""
+        """Return the edits as a fix with the mildest amounts; None if they start no further pod."""
         session_with = cache(self._session_with)
         outcome_with = cache(lambda edits: self._outcome_in(session_with(edits) or self.batch))
 
