@@ -40,6 +40,9 @@ from kschedx.base.record import replace
 from kschedx.base.words import inflect
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.workloads.job import CronJob
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+)
 from kschedx.model.cluster.operators import find_object
 from kschedx.model.cluster.printed_commands import kubectl
 
@@ -108,7 +111,7 @@ def _make_steps_lasting(fix: Fix, wording: Wording) -> list[LastingStep]:
     # Part of the custom resource's change has no command. With only the rest of it, a deleted pod
     # would come back with the same problem, so neither that rest nor the deletion gets a command.
     return [
-        replace(lasting, step=replace(lasting.step, command=""))
+        replace(lasting, step=replace(lasting.step, command=NO_COMMAND))
         if lasting.step.owner or lasting.step.code == RecreatePods.code
         else lasting
         for lasting in lasting_steps

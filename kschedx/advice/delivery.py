@@ -13,6 +13,10 @@ from kschedx.advice.edits.edit import Step
 from kschedx.advice.kubectl.diffs import Diff
 from kschedx.base.record import Record, replace
 from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+    CommandLine,
+)
 
 
 class Delivery(Record):
@@ -33,13 +37,14 @@ class Delivery(Record):
     """The names of the further workloads in which the steps make the same edits."""
 
     @property
-    def commands(self) -> tuple[str, ...]:
+    def commands(self) -> tuple[CommandLine, ...]:
         return commands(self.steps)
 
     def for_manifests(self) -> Self:
         """Return the delivery with diffs instead of patches, for a user who edits manifests."""
         steps = (
-            replace(step, command="") if step.patch or step.owner else step for step in self.steps
+            replace(step, command=NO_COMMAND) if step.patch or step.owner else step
+            for step in self.steps
         )
         rows = (
             replace(

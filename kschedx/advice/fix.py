@@ -23,11 +23,14 @@ from kschedx.base.words import as_sentence_unless_ended, capitalized, join_names
 from kschedx.diagnosis.rows.row import Label, Row, in_label_order
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.attachments import unattachable_nodes
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+    CommandLine,
+)
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.statements import StatementKind
 from kschedx.model.cluster.views import ClusterView
-from kschedx.model.snapshot.unknown_fields import has_placeholder
 from kschedx.replay.simulate.outcome import Outcome
 
 _COMMAND_LABELS: Final = (Label.RUN, Label.WAIT, Label.CHECK)
@@ -107,13 +110,13 @@ class Fix(Record):
     @classmethod
     def of_manual_step(cls, step: ManualStep) -> Self:
         """Return a fix for a step that cannot be simulated, such as installing a driver."""
-        if has_placeholder(f"{step.command} {step.confirm}"):
+        if step.command.lacks_name or step.confirm.lacks_name:
             # The commands lack the name of an object, and so cannot be run.
-            step = replace(step, command="", confirm="")
+            step = replace(step, command=NO_COMMAND, confirm=NO_COMMAND)
         if step.loses_data:
             # Users paste commands, so no printed command may delete data.
             notes = *step.notes, LOSES_DATA
-            step = replace(step, command="", until="", deleted_pods=(), notes=notes)
+            step = replace(step, command=NO_COMMAND, until="", deleted_pods=(), notes=notes)
         return cls(
             (step,),
             Delivery(step.all_instructions, diffs=(step.diff,) if step.diff else ()),
@@ -164,7 +167,7 @@ class Fix(Record):
         return self.delivery.steps
 
     @property
-    def commands(self) -> tuple[str, ...]:
+    def commands(self) -> tuple[CommandLine, ...]:
         return self.delivery.commands
 
     def with_steps(self, steps: Iterable[Step]) -> Self:
@@ -363,7 +366,7 @@ class Fix(Record):
         return " ".join(self.sentences)
 
     @property
-    def confirm_commands(self) -> tuple[str, ...]:
+    def confirm_commands(self) -> tuple[CommandLine, ...]:
         """The read-only commands with which the user can confirm the cause."""
         return tuple(dict.fromkeys(step.confirm for step in self.steps if step.confirm))
 

@@ -15,7 +15,6 @@ from kschedx.base.record import Record, replace
 from kschedx.base.words import inflect, join_names
 from kschedx.diagnosis.rows.row import Row
 from kschedx.model.cluster.references import ObjectName
-from kschedx.model.snapshot.unknown_fields import has_placeholder
 
 LONGER_SEARCH: Final = "longer-search"
 """The value of `Fix.rule` for the fixes that only --all-fixes finds."""
@@ -85,7 +84,7 @@ class Fixes(Record):
 
         A check whose command lacks the name of an object is left out.
         """
-        is_useful = not (self.items or has_placeholder(check.command))
+        is_useful = not (self.items or check.command.lacks_name)
         return replace(self, check=check.rows) if is_useful else self
 
     @published

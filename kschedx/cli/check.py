@@ -363,7 +363,7 @@ def _add_options_to_commands(report: "CheckReport", options: Sequence[str]) -> "
     findings = []
     for finding in report.findings:
         if finding.command:
-            findings.append(replace(finding, command=f"{finding.command} {shlex.join(options)}"))
+            findings.append(replace(finding, command=finding.command.with_arguments(*options)))
         else:
             findings.append(finding)
     return replace(report, findings=tuple(findings))

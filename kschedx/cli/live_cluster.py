@@ -167,25 +167,31 @@ def add_cluster_options(report: Report, sources: Sources) -> Report:
     if not options:
         return report
     from kschedx.advice.edits.edit import Step
-    from kschedx.advice.kubectl.shell import with_cluster_options
     from kschedx.base.record import replace
     from kschedx.diagnosis.rows.row import Label, Row
+    from kschedx.model.cluster.command_line import CommandLine
     from kschedx.output.reports.printable import replace_parts
 
     # Commands appear in the steps of fixes, and in the "Run" and "Check" lines of an answer.
     def add_to_step(step: Step) -> Step:
         return replace(
             step,
-            command=with_cluster_options(step.command, options),
-            joint_command=with_cluster_options(step.joint_command, options),
-            prerequisite=with_cluster_options(step.prerequisite, options),
-            confirm=with_cluster_options(step.confirm, options),
+            command=step.command.with_cluster_options(options),
+            joint_command=step.joint_command.with_cluster_options(options),
+            prerequisite=step.prerequisite.with_cluster_options(options),
+            confirm=step.confirm.with_cluster_options(options),
         )
 
     def add_to_row(row: Row) -> Row:
         if row.label not in (Label.RUN, Label.CHECK):
             return row
-        return replace(row, lines=tuple(with_cluster_options(line, options) for line in row.lines))
+        lines = []
+        for line in row.lines:
+            if not isinstance(line, CommandLine):
+                # Without the options, the command would act on the current context.
+                raise TypeError(f"a {row.label} row has a line that is no CommandLine")
+            lines.append(line.with_cluster_options(options))
+        return replace(row, lines=tuple(lines))
 
     return replace_parts(replace_parts(report, Step, add_to_step), Row, add_to_row)
 

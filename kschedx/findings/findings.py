@@ -25,6 +25,10 @@ from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import RiskTopic
 from kschedx.diagnosis.rows.effects import effect_sentence
 from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+    CommandLine,
+)
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.files.field_path import ManifestField
 from kschedx.model.snapshot.snapshot import Source
@@ -129,7 +133,7 @@ class Finding(RiskOrigin, FindingTextMixin, kw_only=True):
     """None if the finding has its fixes already, or gets only those that need no simulation."""
     place: Source | None = None
     """The position in the manifests at which the object begins."""
-    command: str = ""
+    command: CommandLine = NO_COMMAND
     """A command that renders the object into plain manifests and checks the result.
 
     It is set only for input that must be rendered first, such as a Helm chart.

@@ -16,6 +16,9 @@ from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode, RiskTopic
 from kschedx.findings.findings import Finding
 from kschedx.findings.rules import finding_of
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+)
 from kschedx.model.cluster.printed_commands import pipe_into_check_command
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.snapshot import Source
@@ -91,5 +94,5 @@ def _finding_on_input(doubt: Doubt, place: Source | None, renderer: Sequence[str
     `renderer` is the command that would render that input, such as `helm template`; empty if there
     is none. The finding then suggests piping its output into `kschedx check`.
     """
-    command = pipe_into_check_command(renderer) if renderer else ""
+    command = pipe_into_check_command(renderer) if renderer else NO_COMMAND
     return replace(finding_of(doubt), place=place, command=command, about_input=True)

@@ -28,12 +28,13 @@ from kschedx.output.reports.cards.card import WhatToDo
 from kschedx.replay.simulate.outcome import Evictions, Outcome, Stop, StopCode
 from tests.advice.found import texts
 from tests.builders import cluster, node, pod
+from tests.command_lines import command_line
 from tests.questions import QUESTIONS, ask
 from tests.screens import Screen
 
 POD = pod("p")
 CLUSTER = cluster(node("n1"), POD, pod("low", node="n1"))
-LONG = Step("x", "x", command="kubectl " + "x" * 100)
+LONG = Step("x", "x", command=command_line("kubectl " + "x" * 100))
 
 
 FITS = Outcome(ObjectName("Deployment", "default", "web"), 1, 1, 0, 0, 1, 1, nodes=("n1",))
@@ -118,7 +119,7 @@ def test_fix_has_an_action_and_rows(fix: Fix, action: str, rows: dict[Label, str
 
 
 def test_manual_step_introduces_the_command_that_confirms_the_cause() -> None:
-    step = ManualStep("Install the driver", confirm="kubectl describe pvc a")
+    step = ManualStep("Install the driver", confirm=command_line("kubectl describe pvc a"))
     fix = Fix((step,)).with_steps([step.step(POD, CLUSTER)])
 
     (shown,) = Screen.of(screen(Fixes((fix,)))).fixes

@@ -9,7 +9,6 @@ import pytest
 
 from kschedx.advice.edits.edit import Wording
 from kschedx.advice.edits.placement import AddToleration
-from kschedx.advice.kubectl.shell import chain_commands, pasted_lines
 from kschedx.advice.prices import estimate_restart
 from kschedx.model.api.node import Taint
 from kschedx.model.api.workloads.daemonset import DaemonSet
@@ -112,7 +111,9 @@ def test_screen_has_the_reach_and_the_commands_of_each_fix(name: str) -> None:
             if shares_its_patch(step, fix):
                 assert (step["target"]["name"] in in_full, bool(whole.commands)) == (True, True)
             elif step["command"]:
-                lines = pasted_lines(chain_commands([step["command"]]))
-                assert flat(" ".join(lines)) in in_full
+                # A person is not shown the handling of exit codes.
+                command = step["command"].removeprefix("[ $? -eq 0 ] && ")
+                command = re.sub(r"; result=\$\?;(.*) && \[ \$result -eq 0 \]$", r"\1", command)
+                assert flat(command) in in_full
         if not any(step["command"] for step in fix["steps"]):
             assert all(flat(line) in in_full for diff in fix["diffs"] for line in diff["lines"])

@@ -7,13 +7,8 @@ import pytest
 
 from kschedx.advice.commands.run_rows import command_rows, script
 from kschedx.advice.edits.edit import Step
-from kschedx.advice.kubectl.shell import (
-    pasted_lines,
-    script_lines,
-    with_cleanup,
-    with_cluster_options,
-)
 from kschedx.diagnosis.rows.row import Label
+from tests.command_lines import command_line
 from tests.questions import ask
 from tests.replay.simulate.clusters import deployment, node, spec
 from tests.screens import Screen
@@ -21,8 +16,8 @@ from tests.screens import Screen
 KUBECTL = 'kubectl() { echo "$1"; [ "$1" != fail ]; }\n'
 
 
-def step(command, **more):
-    return Step("code", "do it", command=command, **more)
+def step(*calls, **more):
+    return Step("code", "do it", command=command_line(*calls), **more)
 
 
 def pasted(lines):
@@ -34,28 +29,28 @@ def pasted(lines):
 
 
 def test_row_has_one_command_to_a_line_and_stops_at_a_failure():
-    (row,) = command_rows([step("kubectl a && kubectl fail"), step("kubectl c")])
+    (row,) = command_rows([step("kubectl a", "kubectl fail"), step("kubectl c")])
 
     assert row.lines == ("kubectl a &&", "kubectl fail &&", "kubectl c")
     assert pasted(row.lines) == (["a", "fail"], 1)
 
 
 def test_operator_inside_an_argument_ends_no_line():
-    command = "kubectl 'a && b | c; result=' && kubectl d"
+    command = command_line("kubectl 'a && b | c; result='", "kubectl d")
 
-    assert script_lines(command) == ["kubectl 'a && b | c; result=' &&", "kubectl d"]
+    assert command.script_lines() == ("kubectl 'a && b | c; result=' &&", "kubectl d")
 
 
 @pytest.mark.parametrize(("verb", "code"), [("fail", 1), ("drain", 0)])
 def test_cleanup_runs_also_after_a_failure_whose_exit_code_a_script_keeps(verb, code):
-    command = with_cleanup(f"kubectl {verb}", "kubectl uncordon")
+    command = command_line(f"kubectl {verb}").with_cleanup(command_line("kubectl uncordon"))
 
-    assert pasted(script_lines(command)) == ([verb, "uncordon"], code)
-    assert pasted(pasted_lines(command))[0] == [verb, "uncordon"]
+    assert pasted(command.script_lines()) == ([verb, "uncordon"], code)
+    assert pasted(command.pasted_lines())[0] == [verb, "uncordon"]
 
 
 def test_step_for_a_person_ends_the_row_and_holds_back_the_rest_of_a_script():
-    steps = [step("kubectl a"), step(""), step("kubectl c")]
+    steps = [step("kubectl a"), step(), step("kubectl c")]
 
     assert [row.label for row in command_rows(steps)] == [Label.RUN, Label.WAIT, Label.RUN]
     assert pasted(script(steps)) == (["a"], 0)
@@ -76,7 +71,7 @@ def test_step_for_a_person_ends_the_row_and_holds_back_the_rest_of_a_script():
     ],
 )
 def test_each_program_gets_the_options_in_its_own_spelling(command, option, aimed):
-    assert with_cluster_options(command, [(option, "prod")]) == aimed
+    assert command_line(command).with_cluster_options([(option, "prod")]) == aimed
 
 
 def fixes_for(items, tmp_path):

@@ -18,6 +18,9 @@ from kschedx.base.record import replace
 from kschedx.cli.completion import complete_pod
 from kschedx.cli.main import run
 from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.cluster.command_line import (
+    CommandLine,
+)
 from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.output.render.brief import render_brief
 from kschedx.output.render.text.card import render_card
@@ -153,7 +156,13 @@ def test_hostile_text_stays_text_in_every_part_of_a_card(colour: bool, details: 
         parts.append(f"{MARKUP}{len(parts)}.")
         return f"{parts[-1]} {BAD} \x1b[8m"
 
-    step = ManualStep(text(), command=text(), confirm=text(), look_for=text(), result=text())
+    step = ManualStep(
+        text(),
+        command=CommandLine.of("kubectl", text()),
+        confirm=CommandLine.of("kubectl", text()),
+        look_for=text(),
+        result=text(),
+    )
     harmful = Fix((ManualStep(both := text()),), harm=BAD).with_description(both)
     card = Card(
         verdict=text(),

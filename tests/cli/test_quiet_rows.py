@@ -10,6 +10,7 @@ from kschedx.advice.edits.edit import Step
 from kschedx.advice.edits.manual import APPLY_MANIFESTS_STEP
 from kschedx.changes.verdicts.assumption import Assumption, assumption_rows
 from kschedx.model.cluster.references import ObjectName
+from tests.command_lines import command_line
 from tests.questions import ask
 from tests.replay.simulate.clusters import Raw, daemon_set, deployment, node, pod
 from tests.screens import flat
@@ -84,7 +85,9 @@ def test_pod_that_selects_gpu_nodes_gets_no_proviso(tmp_path: Path) -> None:
 
 
 def test_wait_for_the_manifests_is_shown_only_before_a_command() -> None:
-    first, last = (Step("manual", name, command=f"kubectl delete pod {name}") for name in "ab")
+    first, last = (
+        Step("manual", name, command=command_line(f"kubectl delete pod {name}")) for name in "ab"
+    )
 
     assert [row.is_detail for row in command_rows([first, APPLY_MANIFESTS_STEP])] == [False, True]
     assert [row.is_detail for row in command_rows([first, APPLY_MANIFESTS_STEP, last])] == [

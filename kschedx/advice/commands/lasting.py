@@ -31,6 +31,10 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+    CommandLine,
+)
 from kschedx.model.cluster.managed_by import ManagedBy, managed_by
 from kschedx.model.cluster.operated.pod_sets import REQUIRED, with_value
 from kschedx.model.cluster.operators import (
@@ -155,12 +159,12 @@ def _advise_on_direct_change(
     is_refused = _is_refused_by_kueue(step, item, wording)
     if source is not None:
         step = replace(
-            step, deployed_by=source.name, command="" if source.reverts else step.command
+            step, deployed_by=source.name, command=NO_COMMAND if source.reverts else step.command
         )
     if is_refused:
         name = f"{target.kind} {target.name}"
         harm = Row(Label.HARM, f"{name} must be deleted and created anew, as Kueue refuses a patch")
-        return LastingStep(replace(step, command=""), (*rows, harm))
+        return LastingStep(replace(step, command=NO_COMMAND), (*rows, harm))
     return LastingStep(step, rows)
 
 
@@ -214,7 +218,7 @@ def with_pod_deletion(
             workload.namespace, workload.name, workload.status.update_revision
         )
     elif replacement.ignores_priority and all(isinstance(e, RaisePriority) for e in pod_edits):
-        wait_command = ""  # this operator replaces no pod just for a new priority class
+        wait_command = NO_COMMAND  # this operator replaces no pod just for a new priority class
     else:
         return steps
     deletion = RecreatePods((pod.key,)).step(pod, wording.cluster)
@@ -321,7 +325,7 @@ def _redirect_to_custom_resource(
             # `patch` makes only the last edit, and this one makes all of them.
             joint_patch = resource_patch(resource, part, pod, edits, first=0)
     # If a tool deploys the custom resource, the change belongs in that tool's source.
-    command = patch.command if patch and not source else ""
+    command = patch.command if patch and not source else NO_COMMAND
 
     edit = edits[-1] if edits else None
     change = _resource_change(edit, operated, wording, rule_fields)
@@ -352,7 +356,7 @@ def _advise_without_field(step: Step, operated: OperatorResource, pod: Pod) -> L
     ]
     if isinstance(step.edit, PodEdit) and (diff := _pod_diff(step.edit, pod, "the Pod")):
         rows.append(diff.row)
-    return LastingStep(replace(step, owner=str(operated), command=""), tuple(rows))
+    return LastingStep(replace(step, owner=str(operated), command=NO_COMMAND), tuple(rows))
 
 
 def _is_patch_enough(operated: OperatorResource, wording: Wording) -> bool:
@@ -368,7 +372,7 @@ def _is_patch_enough(operated: OperatorResource, wording: Wording) -> bool:
 
 
 def _where_to_change_row(
-    step: Step, operated: OperatorResource, change: "_ResourceChange", command: str
+    step: Step, operated: OperatorResource, change: "_ResourceChange", command: CommandLine
 ) -> Row:
     """Return the row that names the custom resource and its field. `command` patches that."""
     assert step.target is not None

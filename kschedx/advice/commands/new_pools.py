@@ -28,8 +28,9 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.node import Node, Taint
 from kschedx.model.api.quantity import PODS
+from kschedx.model.cluster.command_line import join_commands
 from kschedx.model.cluster.placement import HOSTNAME, ZONE, is_zone_label
-from kschedx.model.cluster.printed_commands import copy_command, create_command, join_commands
+from kschedx.model.cluster.printed_commands import copy_command, create_command
 from kschedx.model.ecosystem.clouds import (
     EKS,
     GOOGLE,
@@ -341,7 +342,10 @@ def with_machine_set(step: Step, edit: AddNode, wording: Wording, maximum: int =
     command = copy_command((MACHINE_SET, *original), patch)
     if maximum:
         command = join_commands((command, create_command(_machine_autoscaler(namespace, maximum))))
-    hints = Row(Label.NOTE, pool.kind.note), *lookup_rows(pool.kind.cloud, command, pool.names)
+    hints = (
+        Row(Label.NOTE, pool.kind.note),
+        *lookup_rows(pool.kind.cloud, command.placeholders, pool.names),
+    )
     return replace(step, command=command, hints=hints)
 
 

@@ -17,7 +17,7 @@ from typing import Final
 from kschedx.advice.commands.new_pools import NewPool, can_join_existing_pool, with_machine_set
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.autoscaler import AddNodeGroup
-from kschedx.advice.edits.cloud_pools import CloudPool
+from kschedx.advice.edits.cloud_pools import CloudPool, cloud_command
 from kschedx.advice.edits.edit import Edits, Step, Wording, remedy_kind_of
 from kschedx.advice.edits.node_words import NEW_DOMAIN_PREFIX
 from kschedx.advice.edits.nodes import LabelNode
@@ -26,9 +26,13 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_all
 from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.cluster.command_line import (
+    CommandLine,
+    join_commands,
+)
 from kschedx.model.cluster.placement import ZONE
-from kschedx.model.cluster.printed_commands import join_commands, kubectl
-from kschedx.model.ecosystem.clouds import GOOGLE, cloud_command, safe_names
+from kschedx.model.cluster.printed_commands import kubectl
+from kschedx.model.ecosystem.clouds import GOOGLE, safe_names
 from kschedx.model.ecosystem.node_kinds import ADD_MINIKUBE_NODE, MINIKUBE_PROFILE, POOL_LABELS
 
 _NEW_SIZE: Final = "NEW_SIZE"
@@ -248,7 +252,7 @@ def _label_steps(edit: AddNode, wording: Wording) -> Iterator[Step]:
         yield Step(LabelNode.code, f"label the new nodes with {join_all(pairs)}", command=command)
 
 
-def _list_nodes_command(edit: AddNode, wording: Wording) -> str:
+def _list_nodes_command(edit: AddNode, wording: Wording) -> CommandLine:
     """Return the command that lists the nodes of the copied node's pool, with their zones."""
     labels = wording.cluster.nodes[edit.copied_node].labels
     pool_labels = [f"{key}={labels[key]}" for key in POOL_LABELS if labels.get(key)]

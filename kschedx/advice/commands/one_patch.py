@@ -10,6 +10,10 @@ from kschedx.advice.edits.edit import PodEdit, Step
 from kschedx.advice.kubectl.recreation import find_recreatable, recreate_command
 from kschedx.base.record import replace
 from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+    CommandLine,
+)
 from kschedx.model.cluster.printed_commands import patch_command
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -19,7 +23,7 @@ def with_joint_commands(steps: Sequence[Step], pod: Pod, snapshot: Snapshot) -> 
     for step in steps:
         target = _patched_object(step)
         steps_on_target = [other for other in steps if _patched_object(other) == target]
-        joint_command = ""
+        joint_command = NO_COMMAND
         if target is not None and len(steps_on_target) > 1:
             joint_command = _joint_command(steps_on_target, pod, snapshot)
         yield replace(step, joint_command=joint_command)
@@ -33,16 +37,12 @@ def _patched_object(step: Step) -> object:
         # The step patches the custom resource `owner`. Without an owner, its patch has only its
         # own edit, and cannot stand for the others.
         return step.owner or None
-    kind = step.target.kind
-    namespace = step.target.namespace
-    name = step.target.name
-    is_plain_patch = step.command == patch_command(kind, namespace, name, step.patch)
     # An edit of a pod may have another command with the patch's effect, such as `kubectl set`.
-    equals_its_patch = is_plain_patch or isinstance(step.edit, PodEdit)
+    equals_its_patch = step.only_patches or isinstance(step.edit, PodEdit)
     return step.target if step.patch and equals_its_patch else None
 
 
-def _joint_command(steps: Sequence[Step], pod: Pod, snapshot: Snapshot) -> str:
+def _joint_command(steps: Sequence[Step], pod: Pod, snapshot: Snapshot) -> CommandLine:
     """Return one command that makes all these steps, which have the same target."""
     last = steps[-1]
     if last.resource_patch is not None:

@@ -18,9 +18,13 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.cluster.claims import claim_name
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+    join_commands,
+)
 from kschedx.model.cluster.operators import OperatorResource, operator_of_pod
 from kschedx.model.cluster.ownership import workload_kind
-from kschedx.model.cluster.printed_commands import join_commands, kubectl
+from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.change_effects import TakesEffect
 from kschedx.model.ecosystem.compared_operators import COMPARED_OPERATORS, OperatorAdditions
@@ -98,7 +102,7 @@ class RecreateJob(Edit):
             still_waits_command(pod),
             kubectl("delete", *items, "-n", pod.namespace, "--wait=false"),
         )
-        command = join_commands(commands) if is_safe else ""
+        command = join_commands(commands) if is_safe else NO_COMMAND
         return Step(self.code, self.message, command=command, checked_pod=pod.key)
 
     def _claims(self, pod: Pod, snapshot: Snapshot) -> dict[str, PersistentVolumeClaim | None]:

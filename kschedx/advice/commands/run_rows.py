@@ -10,20 +10,29 @@ to go; both are usually empty. A `joint_command` makes several steps on one obje
 
 from collections.abc import Iterator, Sequence
 from itertools import groupby, takewhile
-from typing import Final
+from typing import Final, NamedTuple
 
 from kschedx.advice.edits.deletions import RecreatePods
 from kschedx.advice.edits.edit import Step
 from kschedx.advice.edits.manual import APPLY_MANIFESTS_STEP
 from kschedx.advice.kubectl.checks import Check
-from kschedx.advice.kubectl.shell import chain_commands, pasted_lines
 from kschedx.base.words import join_all
 from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+    CommandLine,
+    chain_commands,
+)
 
 _RUN_LATER_COMMENT: Final = "Do the steps that have no command first. Only then run this:"
 """The comment in a script above the commands that are commented out."""
-_Block = tuple[Label, list[str]]
-"""Commands that can be pasted together, or the texts of the Wait rows between them."""
+
+
+class _Block(NamedTuple):
+    """Either commands that can be pasted together, or the texts of the Wait rows between them."""
+
+    command: CommandLine = NO_COMMAND
+    waits: tuple[str, ...] = ()
 
 
 def command_rows(steps: Sequence[Step]) -> Iterator[Row]:
@@ -31,14 +40,14 @@ def command_rows(steps: Sequence[Step]) -> Iterator[Row]:
     yield from check_rows([step for step in steps if step.confirms_first])
     blocks = _blocks(steps)
     # Without any command, Wait rows would only repeat the fix's line of action.
-    if any(label is Label.RUN for label, _ in blocks):
-        for number, (label, texts) in enumerate(blocks, 1):
-            if label is Label.RUN:
-                yield Row(label, "", pasted_lines(chain_commands(texts)))
+    if any(block.command for block in blocks):
+        for number, block in enumerate(blocks, 1):
+            if block.command:
+                yield Row(Label.RUN, "", block.command.pasted_lines())
             else:
                 # The user is about to apply the manifests anyway, and no command waits for that.
-                is_obvious = number == len(blocks) and texts == [APPLY_MANIFESTS_STEP.wait]
-                yield from (Row(label, text, is_detail=is_obvious) for text in texts)
+                is_obvious = number == len(blocks) and block.waits == (APPLY_MANIFESTS_STEP.wait,)
+                yield from (Row(Label.WAIT, text, is_detail=is_obvious) for text in block.waits)
     yield from check_rows([step for step in steps if not step.confirms_first])
 
 
@@ -55,46 +64,45 @@ def check_rows(steps: Sequence[Step]) -> Iterator[Row]:
 
 def script(steps: Sequence[Step]) -> Iterator[str]:
     """Yield the lines of a script for the steps. Commands after a Wait row are commented out."""
-    for index, (label, texts) in enumerate(_blocks(steps)):
+    for index, block in enumerate(_blocks(steps)):
         is_first = index == 0
-        if label is Label.RUN and is_first:
-            yield chain_commands(texts)
-        elif label is Label.RUN:
-            yield from (
-                f"# {line}" for line in (_RUN_LATER_COMMENT, *chain_commands(texts).splitlines())
-            )
+        if block.command and is_first:
+            yield block.command
+        elif block.command:
+            yield from (f"# {line}" for line in (_RUN_LATER_COMMENT, *block.command.splitlines()))
         elif is_first and steps[0].wait and commands(steps):
             # The fix's line of action does not say what the first commands wait for.
             yield f"# Wait {steps[0].wait}."
 
 
-def commands(steps: Sequence[Step]) -> tuple[str, ...]:
+def commands(steps: Sequence[Step]) -> tuple[CommandLine, ...]:
     """Return the commands of all Run rows."""
-    return tuple(text for label, text in _commands_and_waits(steps) if label is Label.RUN)
+    return tuple(entry for entry in _commands_and_waits(steps) if isinstance(entry, CommandLine))
 
 
 def _blocks(steps: Sequence[Step]) -> list[_Block]:
     """Group consecutive commands, and consecutive waits, without repeating a text in a group."""
     blocks: list[_Block] = []
-    for label, entries in groupby(_commands_and_waits(steps), key=lambda entry: entry[0]):
-        texts = dict.fromkeys(text for _, text in entries)
-        blocks.append((label, list(texts)))
+    for _, group in groupby(_commands_and_waits(steps), lambda e: isinstance(e, CommandLine)):
+        entries = tuple(dict.fromkeys(group))
+        lines = [entry for entry in entries if isinstance(entry, CommandLine)]
+        blocks.append(_Block(chain_commands(lines)) if lines else _Block(waits=entries))
     return blocks
 
 
-def _commands_and_waits(steps: Sequence[Step]) -> Iterator[tuple[Label, str]]:
-    """Yield (RUN, command) for each distinct command, and (WAIT, text) for each pause, in order."""
-    seen = {""}  # an empty command is never yielded
+def _commands_and_waits(steps: Sequence[Step]) -> Iterator[CommandLine | str]:
+    """Yield each distinct command, and the text of each pause, in order."""
+    seen = {NO_COMMAND}  # an empty command is never yielded
     commands_by_step = [_commands_of(step, steps[index + 1 :]) for index, step in enumerate(steps)]
     for index, step in enumerate(steps):
         for command in commands_by_step[index]:
             if command not in seen:
                 seen.add(command)
-                yield Label.RUN, command
+                yield command
         more_commands_follow = any({*later} - seen for later in commands_by_step[index + 1 :])
         delays_commands = more_commands_follow and (step.wait or not step.command)
         if _is_done_by_hand(step) or step.scaled_by or delays_commands:
-            yield Label.WAIT, _wait_text(step, steps, index)
+            yield _wait_text(step, steps, index)
 
 
 def _is_done_by_hand(step: Step) -> bool:
@@ -102,12 +110,12 @@ def _is_done_by_hand(step: Step) -> bool:
     return not step.command and step.code != RecreatePods.code
 
 
-def _commands_of(step: Step, later: Sequence[Step]) -> tuple[str, str]:
+def _commands_of(step: Step, later: Sequence[Step]) -> tuple[CommandLine, CommandLine]:
     """Return a step's prerequisite and command. A joint command comes with its last step."""
     if not (step.command and step.joint_command):
         return step.prerequisite, step.command
     is_last = all(other.joint_command != step.joint_command for other in later)
-    return step.prerequisite, step.joint_command if is_last else ""
+    return step.prerequisite, step.joint_command if is_last else NO_COMMAND
 
 
 def _wait_text(step: Step, steps: Sequence[Step], index: int) -> str:

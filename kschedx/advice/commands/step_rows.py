@@ -29,7 +29,6 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Scalable
 from kschedx.model.cluster.operators import find_object
 from kschedx.model.cluster.ownership import manifest_pod_spec, pod_owner_kind
-from kschedx.model.cluster.printed_commands import patch_command
 from kschedx.model.cluster.references import ObjectIdentity, ObjectName
 from kschedx.model.snapshot.kinds import POD_SPEC_PATHS, WORKLOADS_BY_NAME
 
@@ -119,8 +118,7 @@ def _job_harm(step: Step, target: ObjectIdentity, name: str) -> str:
     """
     if pod_owner_kind(target.kind).runs_on_schedule:
         return "its waiting Jobs must be deleted and a run started, as only new Jobs get the change"
-    where = target.kind, target.namespace, target.name
-    if step.patch and step.command == patch_command(*where, step.patch):
+    if step.only_patches:
         return ""
     if step.command:  # A step has a command only if recreating the Job loses no work.
         return f"deletes and recreates {name}, none of whose pods has started"

@@ -18,6 +18,10 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.workload import Scalable
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+    CommandLine,
+)
 from kschedx.model.cluster.managed_by import managed_by
 from kschedx.model.cluster.names import object_name
 from kschedx.model.cluster.operators import operator_of
@@ -127,7 +131,7 @@ def _is_managed(item: Object) -> bool:
 
 
 def _with_command_or_diff(
-    step: ManualStep, item: Object, command: str, diff: Diff, snapshot: Snapshot
+    step: ManualStep, item: Object, command: CommandLine, diff: Diff, snapshot: Snapshot
 ) -> ManualStep:
     """Give the step the command. If a tool deploys the object, add the diff and where to make it.
 
@@ -136,4 +140,4 @@ def _with_command_or_diff(
     if (source := managed_by(item, snapshot)) is None:
         return replace(step, command=command)
     notes = *step.notes, source_row(source)
-    return replace(step, notes=notes, diff=diff, command="" if source.reverts else command)
+    return replace(step, notes=notes, diff=diff, command=NO_COMMAND if source.reverts else command)

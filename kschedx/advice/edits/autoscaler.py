@@ -23,6 +23,9 @@ from kschedx.model.api.karpenter import NodePool
 from kschedx.model.api.meta import StringMap
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import Quantity, format_exact, scheduler_amount
+from kschedx.model.cluster.command_line import (
+    CommandLine,
+)
 from kschedx.model.cluster.pools import autoscaler_status_config_map, pools_of
 from kschedx.model.cluster.printed_commands import compact_json, kubectl, merge_patch_command
 from kschedx.model.cluster.references import ObjectIdentity
@@ -71,7 +74,7 @@ class NodePoolEdit(AutoscalerEdit):
         patch = json_patch(before, self.apply_to_node_pool(before))
         return Step(self.code, self.message, ObjectIdentity.of(before), patch, self.command(patch))
 
-    def command(self, patch: tuple[Operation, ...]) -> str:
+    def command(self, patch: tuple[Operation, ...]) -> CommandLine:
         """Return the kubectl command that makes the edit, whose JSON patch is `patch`."""
         raise NotImplementedError
 
@@ -119,7 +122,7 @@ class RaiseNodePoolLimit(NodePoolEdit):
     def apply_to_node_pool(self, node_pool: NodePool) -> NodePool:
         return node_pool.with_limits({**node_pool.spec.limits, **dict(self.limits)})
 
-    def command(self, patch: tuple[Operation, ...]) -> str:
+    def command(self, patch: tuple[Operation, ...]) -> CommandLine:
         return merge_patch_command(_NODE_POOL, self.node_pool, "", {"limits": dict(self.limits)})
 
 
@@ -142,7 +145,7 @@ class AllowValues(NodePoolEdit):
         requirements[index] = replace(requirements[index], values=self.missing_values.values)
         return node_pool.with_requirements(*requirements)
 
-    def command(self, patch: tuple[Operation, ...]) -> str:
+    def command(self, patch: tuple[Operation, ...]) -> CommandLine:
         # The test makes the patch fail if the requirement is no longer at that index.
         path = f"/spec/template/spec/requirements/{self.missing_values.index}/key"
         body = compact_json(
@@ -287,7 +290,7 @@ class AddNodeGroup(NodeGroupEdit):
         )
 
 
-def status_command(cluster: ClusterView) -> str:
+def status_command(cluster: ClusterView) -> CommandLine:
     """Return the command that shows what Cluster Autoscaler knows of its node groups."""
     config_map = autoscaler_status_config_map(cluster.snapshot)
     return kubectl(

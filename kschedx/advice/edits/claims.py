@@ -57,12 +57,16 @@ from kschedx.model.cluster.claims import (
     volume_of,
     with_storage_class,
 )
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+    CommandLine,
+    join_commands,
+)
 from kschedx.model.cluster.names import relative_name
 from kschedx.model.cluster.ownership import template_owner
 from kschedx.model.cluster.printed_commands import (
     compact_json,
     create_command,
-    join_commands,
     kubectl,
     replace_command,
 )
@@ -262,7 +266,7 @@ class RecreateClaim(Edit):
         if ephemeral_volume_for(self.claim, pod):  # its controller would be quicker than kubectl
             return Step(self.code, self.message)
         class_name = self.storage_class
-        create_class = ""
+        create_class = NO_COMMAND
         if late_binding_version(class_name, cluster):
             class_name = f"{class_name}-late"
             late_binding = {"volumeBindingMode": WAIT_FOR_FIRST_CONSUMER}
@@ -443,7 +447,7 @@ class ProvideClaim(KeyedEdit):
         exists = self.claim in cluster.snapshot.all(PersistentVolumeClaim)
         return exists == (self.former_class is not None)
 
-    def _creation_command(self) -> str:
+    def _creation_command(self) -> CommandLine:
         namespace, _, name = self.claim.partition("/")
         spec = {
             "storageClassName": self.storage_class,

@@ -7,7 +7,7 @@ look it up.
 """
 
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Final, Self
 
 from kschedx.advice.edits.added_nodes import AddNode
@@ -19,10 +19,14 @@ from kschedx.base.record import Record, replace
 from kschedx.base.words import join_all
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.node import Node
-from kschedx.model.cluster.printed_commands import join_commands
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+    CommandLine,
+    join_commands,
+)
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem import clouds
-from kschedx.model.ecosystem.clouds import Cloud, Names, PoolKind, Values, cloud_command
+from kschedx.model.ecosystem.clouds import Cloud, Names, PoolKind, Values, command_words
 from kschedx.model.ecosystem.karpenter import NODE_POOL
 from kschedx.model.ecosystem.machine_api import MACHINE_KINDS
 from kschedx.model.ecosystem.node_kinds import AUTOPILOT_LABEL, MADE_BY_PROVIDER, kind_labels
@@ -61,7 +65,7 @@ def with_cloud_commands(
     """
     values = {**cluster_names(cloud, cluster), **given}
     cloud_commands = join_commands(cloud_command(template, values) for template in templates)
-    notes = *step.notes, *lookup_rows(cloud, cloud_commands, values)
+    notes = *step.notes, *lookup_rows(cloud, cloud_commands.placeholders, values)
     return replace(
         step, command=join_commands(filter(None, (cloud_commands, step.command))), notes=notes
     )
@@ -115,15 +119,20 @@ class CloudPool(Record):
         values = {**self.names, **values}
         command = join_commands(cloud_command(template, values) for template in templates)
         notes = [Row(Label.NOTE, self.kind.note)] if self.kind.note else []
-        hints = *notes, *lookup_rows(self.kind.cloud, command, values)
+        hints = *notes, *lookup_rows(self.kind.cloud, command.placeholders, values)
         return replace(step, command=command, hints=hints)
 
 
-def lookup_rows(cloud: Cloud, command: str, values: Values) -> Iterator[Row]:
-    """Yield where to find the values for the placeholders of a command."""
-    words = set(re.split(r"[ =,/]", command))
+def cloud_command(template: str, values: Values) -> CommandLine:
+    """Return a cloud's command, filled in with `values`; NO_COMMAND if the template is empty."""
+    words = command_words(template, values)
+    return CommandLine.of(*words) if words else NO_COMMAND
+
+
+def lookup_rows(cloud: Cloud, wanted: Collection[str], values: Values) -> Iterator[Row]:
+    """Yield where to find the values for the placeholders `wanted`."""
     for lookup in cloud.lookups:
-        placeholders = join_all([name.upper() for name in lookup.names if name.upper() in words])
+        placeholders = join_all([name.upper() for name in lookup.names if name.upper() in wanted])
         lookup_command = cloud_command(lookup.command, values)
         if placeholders and lookup.look_for:
             yield from Check(lookup_command, f"{placeholders}: {lookup.look_for}").rows

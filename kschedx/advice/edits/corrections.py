@@ -21,6 +21,9 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.json_patch import Operation, apply_patch, as_document
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolume, StorageClass
+from kschedx.model.cluster.command_line import (
+    CommandLine,
+)
 from kschedx.model.cluster.printed_commands import kubectl, replace_command
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.custom_resources import value_at
@@ -179,7 +182,7 @@ class CorrectTaint(MeantTaint, Edit):
         return f"change the taint {self.wrong} of {join_few_names(self.nodes)} to {self.right}"
 
     @property
-    def command(self) -> str:
+    def command(self) -> CommandLine:
         """The kubectl command that sets the right taint and gets rid of the wrong one."""
         # A taint with the same key is overwritten. One with another key must be removed, with "-".
         remove_wrong = "--overwrite" if self.right.key == self.wrong.key else f"{self.wrong}-"

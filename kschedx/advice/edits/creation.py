@@ -20,6 +20,10 @@ from kschedx.model.api.json_patch import Operation
 from kschedx.model.api.pod import Container, Pod
 from kschedx.model.api.quantity import Quantity, to_nano
 from kschedx.model.api.workloads.workload import CHANGED_FIELDS_ANNOTATION, Templated, Workload
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+    CommandLine,
+)
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.printed_commands import (
     kubectl,
@@ -123,7 +127,7 @@ class ClearNamespaceSelector(Edit):
         return f"empty the annotation {self.annotation} of namespace {self.namespace}"
 
     @property
-    def command(self) -> str:
+    def command(self) -> CommandLine:
         value = f"{self.annotation}="
         return kubectl("annotate", "namespace", self.namespace, value, "--overwrite")
 
@@ -252,9 +256,9 @@ class ProvideKeys(Edit):
         return Step(self.code, self.message, command=self.command)
 
     @property
-    def command(self) -> str:
+    def command(self) -> CommandLine:
         if self.is_in_change:
-            return ""  # the object may not exist yet, and the change would undo a patch
+            return NO_COMMAND  # the object may not exist yet, and the change would undo a patch
         is_secret = self.kind == "Secret"
         name_arguments = (self.name, "-n", self.namespace)
         if self.exists:

@@ -38,12 +38,15 @@ from kschedx.model.api.json_patch import json_patch
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Taint
 from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+    join_commands,
+)
 from kschedx.model.cluster.device_claims import device_claim_name
 from kschedx.model.cluster.names import relative_name
 from kschedx.model.cluster.printed_commands import (
     compact_json,
     delete_command,
-    join_commands,
     kubectl,
     replace_command,
 )
@@ -102,7 +105,7 @@ class DeviceEdit(Edit):
         patch = json_patch(spec, self._apply_to_spec(spec), "/spec/spec")
         recreate = replace_command(_kubectl_arguments("resourceclaimtemplate", template), patch)
         # The pod's claim was made from the old template, so only a new pod gets the change.
-        delete = delete_command([pod.key]) if pod.metadata.controller is not None else ""
+        delete = delete_command([pod.key]) if pod.metadata.controller is not None else NO_COMMAND
         command = join_commands([recreate, delete])
         target = ObjectIdentity.of(template)
         return Step(self.code, self.message, target, patch, command, deleted_pods=(pod.key,))

@@ -25,13 +25,13 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import RESTART_ANNOTATION, Scalable
-from kschedx.model.cluster.ownership import Owner, is_custom_workload, workload_kind
-from kschedx.model.cluster.printed_commands import (
-    ResourcePatch,
-    compact_json,
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+    CommandLine,
     join_commands,
-    kubectl,
 )
+from kschedx.model.cluster.ownership import Owner, is_custom_workload, workload_kind
+from kschedx.model.cluster.printed_commands import ResourcePatch, compact_json, kubectl
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.compared_operators import COMPARED_OPERATORS, NOT_COMPARED
@@ -199,14 +199,14 @@ def not_cordoned(nodes: Sequence[str], cluster: ClusterView) -> list[str]:
     return [name for name in nodes if not cluster.nodes[name].node.spec.unschedulable]
 
 
-def cordon(nodes: Sequence[str], cluster: ClusterView) -> str:
+def cordon(nodes: Sequence[str], cluster: ClusterView) -> CommandLine:
     """Return the command that cordons the nodes; empty if they are cordoned already.
 
     It is meant as a step's `prerequisite`. Unlike the step's `command`, that is still printed if
     the change itself has to be made elsewhere, as in git.
     """
     schedulable = not_cordoned(nodes, cluster)
-    return kubectl("cordon", *schedulable) if schedulable else ""
+    return kubectl("cordon", *schedulable) if schedulable else NO_COMMAND
 
 
 class BudgetEdit(Edit):

@@ -23,6 +23,11 @@ from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.release import is_older
 from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.workload import Templated, Workload
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+    CommandLine,
+    PatchCommand,
+)
 from kschedx.model.cluster.operators import OperatorResource
 from kschedx.model.cluster.ownership import (
     manifest_pod_spec,
@@ -115,13 +120,13 @@ class Step(Record):
     It is empty in three cases. The edit can only be made with a command. Or the target is a custom
     resource. Or the field to change is in the pod, but not in its workload's template.
     """
-    command: str = ""
+    command: CommandLine = NO_COMMAND
     """The command that makes the edit; empty if the edit has to be made by hand."""
-    prerequisite: str = ""
+    prerequisite: CommandLine = NO_COMMAND
     """A command to run before `command`; empty if none is needed."""
     wait: str = ""
     """What the next step has to wait for, such as "until the new nodes are Ready"; may be empty."""
-    confirm: str = ""
+    confirm: CommandLine = NO_COMMAND
     """A read-only command with which the user can confirm the cause; usually empty."""
     look_for: str = ""
     """What to look for in the output of `confirm`."""
@@ -144,7 +149,7 @@ class Step(Record):
 
     The change has to be made in its limits, so the step has no command. Usually empty.
     """
-    joint_command: str = ""
+    joint_command: CommandLine = NO_COMMAND
     """One command for this step and the others on the same object, which a card shows instead."""
     resource_patch: ResourcePatch | None = None
     """The change as a patch of the operator's custom resource; None if its field is not certain."""
@@ -161,7 +166,12 @@ class Step(Record):
     def confirms_first(self) -> bool:
         """Whether `confirm` is run before `command`, as when it shows a placeholder's value."""
         placeholder = self.look_for.partition(":")[0]  # as in "NEW_SIZE: the node count plus 1"
-        return self.is_check_first or (placeholder.isupper() and placeholder in self.command)
+        return self.is_check_first or placeholder in self.command.placeholders
+
+    @property
+    def only_patches(self) -> bool:
+        """Whether `command` does nothing but apply `patch` to the target."""
+        return bool(self.patch) and isinstance(self.command, PatchCommand)
 
     @property
     def changes_claim_template(self) -> bool:
@@ -375,7 +385,7 @@ class Edit(Record):
         strategy_resource = workload.strategy_resource if in_strategy else ""
         kind = strategy_resource or target.kind
         # Without a patch, the field is not in the template: a webhook, say, adds it to the pods.
-        command = patch_command(kind, target.namespace, target.name, patch) if patch else ""
+        command = patch_command(kind, target.namespace, target.name, patch) if patch else NO_COMMAND
         return Step(self.code, self.message, target, patch, command)
 
 
@@ -478,13 +488,13 @@ class PodEdit(Edit):
     def apply_to_pod(self, pod: Pod) -> Pod:
         raise NotImplementedError
 
-    def command(self, template: Pod, workload: Sequence[str]) -> str:
+    def command(self, template: Pod, workload: Sequence[str]) -> CommandLine:
         """Return a kubectl command that makes the edit more briefly than a patch; may be empty.
 
         `workload` holds the kubectl arguments that name the workload, such as ("deployment/web",
         "-n", "default").
         """
-        return ""
+        return NO_COMMAND
 
     def unread_patch(self, original: Any, path: str) -> tuple[Operation, ...]:
         """Return the edit's patch of fields that kschedx's `Pod` type lacks; usually empty.
@@ -551,5 +561,5 @@ class PodEdit(Edit):
         written = Pod(spec=manifest_pod_spec(item or job or pod)).with_spec(priority=None)
         patch = json_patch(written.spec, self.apply_to_pod(written).spec, path)
         patch = patch or self.unread_patch(item and snapshot.original(item), path)
-        command = recreate_command(item, patch, snapshot) if item and patch else ""
+        command = recreate_command(item, patch, snapshot) if item and patch else NO_COMMAND
         return Step(self.code, self.message, target, patch, command)

@@ -17,6 +17,9 @@ from kschedx.base.record import replace
 from kschedx.base.words import join_few_names, noun_and_names
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import ContainerPort, Pod
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+)
 from kschedx.model.cluster.views import ClusterView
 
 
@@ -87,7 +90,7 @@ class ChangeHostPort(PodEdit):
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         step = PodEdit.step(self, pod, cluster)
         # A patch alone would leave the program listening on the port that is taken.
-        return replace(step, command="") if pod.spec.host_network else step
+        return replace(step, command=NO_COMMAND) if pod.spec.host_network else step
 
 
 class LeaveHostNetwork(PodEdit):

@@ -15,6 +15,10 @@ from kschedx.base.record import replace
 from kschedx.base.words import as_sentence
 from kschedx.diagnosis.rows.row import Label, Row, not_simulated_row, result_row
 from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+    CommandLine,
+)
 from kschedx.model.cluster.printed_commands import save_objects_command
 from kschedx.model.cluster.views import ClusterView
 
@@ -32,9 +36,9 @@ class ManualStep(Edit):
     """The instruction without its full stop, such as "Install the driver ebs.csi.aws.com"."""
     notes: tuple[Row, ...] = ()
     """The step's Harm, Ask, Unsure and Note rows."""
-    command: str = ""
+    command: CommandLine = NO_COMMAND
     """The command that carries out the step; empty if there is none."""
-    confirm: str = ""
+    confirm: CommandLine = NO_COMMAND
     """A read-only command with which the user can confirm the cause."""
     look_for: str = ""
     """What to look for in the output of `confirm`, such as "a status other than Running"."""
@@ -116,7 +120,7 @@ class ManualStep(Edit):
         """Return the step with this read-only command."""
         return replace(self, confirm=check.command, look_for=check.look_for)
 
-    def after(self, until: str, command: str) -> Self:
+    def after(self, until: str, command: CommandLine) -> Self:
         """Return the step with a `command` that has to wait for the condition `until`."""
         return replace(self, until=until, command=command)
 
@@ -174,7 +178,9 @@ APPLY_MANIFESTS_STEP: Final = waiting_step(
 """The step in which the user applies the edited manifests."""
 
 
-def reading_step(action: str, command: str = "", *notes: Row, look_for: str = "") -> ManualStep:
+def reading_step(
+    action: str, command: CommandLine = NO_COMMAND, *notes: Row, look_for: str = ""
+) -> ManualStep:
     """Return a step that changes nothing, with the command that shows what to read."""
     return ManualStep(action, notes, confirm=command, look_for=look_for, changes=False)
 

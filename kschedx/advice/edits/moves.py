@@ -20,7 +20,6 @@ from kschedx.advice.kubectl.recreation import (
     still_waits_command,
 )
 from kschedx.advice.kubectl.scalers import scaler_edit
-from kschedx.advice.kubectl.shell import IF_LAST_SUCCEEDED, with_cleanup
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import Record, replace
 from kschedx.base.words import format_count, inflect, join_few_names, join_names
@@ -31,6 +30,12 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Scalable
 from kschedx.model.cluster.clock import format_roughly
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+    CommandLine,
+    Syntax,
+    join_commands,
+)
 from kschedx.model.cluster.managed_by import managed_by
 from kschedx.model.cluster.mutations.example import own_empty_dirs
 from kschedx.model.cluster.names import relative_name, workload_name
@@ -42,13 +47,7 @@ from kschedx.model.cluster.ownership import (
     template_owner,
     workload_kind,
 )
-from kschedx.model.cluster.printed_commands import (
-    delete_command,
-    join_commands,
-    kubectl,
-    save_command,
-    saved_file,
-)
+from kschedx.model.cluster.printed_commands import delete_command, kubectl, save_command, saved_file
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.scalers import scaler_of
 from kschedx.model.cluster.views import ClusterView
@@ -125,25 +124,27 @@ class MovePod(Edit):
         respects the PodDisruptionBudget, which a deletion would not.
         """
         moved = cluster.snapshot.all(Pod)[self.pod]
-        commands: list[str] = []
+        commands: list[CommandLine] = []
         if not self.is_first:
-            commands.append(IF_LAST_SUCCEEDED)
+            commands.append(CommandLine(Syntax.IF_LAST_SUCCEEDED))
         if self.also_cordons:
             commands.append(kubectl("cordon", *self.also_cordons))
         commands.extend(self._eviction_commands(moved))
-        commands.append("sleep 5")  # until the controller has created the replacement
+        commands.append(CommandLine.of("sleep", "5"))  # until the replacement is created
         commands.extend(self._wait_commands(moved, pod, cluster))
 
         command = join_commands(commands)
         if self.uncordons and self.is_last:
-            command = with_cleanup(command, kubectl("uncordon", *self.uncordons))
+            command = command.with_cleanup(kubectl("uncordon", *self.uncordons))
         elif self.uncordons:
             # A waiting pod may be in a scheduler backoff of 10 s. It must get the freed room
             # before the replacement of the next moved pod can take it.
-            command = join_commands([command, kubectl("uncordon", *self.uncordons), "sleep 15"])
+            command = join_commands(
+                [command, kubectl("uncordon", *self.uncordons), CommandLine.of("sleep", "15")]
+            )
         return Step(self.code, self.message, command=command)
 
-    def _eviction_commands(self, moved: Pod) -> list[str]:
+    def _eviction_commands(self, moved: Pod) -> list[CommandLine]:
         """Return the commands that label the pod, and drain only that pod from its node."""
         mark = f"{_MOVE_LABEL}={zlib.crc32(self.pod.encode()):08x}"
         grace_minutes = (moved.spec.termination_grace_period_seconds or 0) // 60
@@ -155,7 +156,9 @@ class MovePod(Edit):
             kubectl("drain", self.node, *options),
         ]
 
-    def _wait_commands(self, moved: Pod, waiting_pod: Pod, cluster: ClusterView) -> list[str]:
+    def _wait_commands(
+        self, moved: Pod, waiting_pod: Pod, cluster: ClusterView
+    ) -> list[CommandLine]:
         """Return the command that waits for the replacement; none if no label can select it."""
         # The template's labels are used, because a pod may have more, such as its zone.
         owner = template_owner(moved, cluster.snapshot)
@@ -349,7 +352,7 @@ class HoldPods(Edit):
 class _Instructions(Record):
     """How to hold back the pods of one workload; empty if no safe way is known."""
 
-    command: str = ""
+    command: CommandLine = NO_COMMAND
     """The command to run; empty if a deploy tool or an autoscaler would revert it."""
     rows: tuple[Row, ...] = ()
     """A note on how to end the hold, and a diff of the manifest if there is no command."""
@@ -451,7 +454,7 @@ class _Hold(Record):
             command, diff, f"scale {workload.name} back to {workload.replicas}"
         )
 
-    def _command_or_diff(self, command: str, diff: Diff, afterwards: str) -> _Instructions:
+    def _command_or_diff(self, command: CommandLine, diff: Diff, afterwards: str) -> _Instructions:
         """Return the change as `command`, or as `diff` if a deploy tool would revert the command.
 
         `afterwards` tells the user how to end the hold.

@@ -28,10 +28,14 @@ from kschedx.model.api.node import Node, Taint
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import PODS, format_exact
 from kschedx.model.api.storage import VolumeAttachment
+from kschedx.model.cluster.command_line import (
+    CommandLine,
+    join_commands,
+)
 from kschedx.model.cluster.new_nodes import is_per_node_label
 from kschedx.model.cluster.node_kinds import is_dedicated_control_plane
 from kschedx.model.cluster.placement import is_tolerated
-from kschedx.model.cluster.printed_commands import join_commands, kubectl
+from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.node_kinds import MADE_BY_PROVIDER
@@ -69,7 +73,7 @@ class NodeEdit(Edit):
     def apply_to_node(self, node: Node) -> Node:
         raise NotImplementedError
 
-    def command(self) -> str:
+    def command(self) -> CommandLine:
         """Return the kubectl command that makes the edit."""
         raise NotImplementedError
 
@@ -108,7 +112,7 @@ class Uncordon(NodeEdit):
     def apply_to_node(self, node: Node) -> Node:
         return node.with_cordon(unschedulable=False)
 
-    def command(self) -> str:
+    def command(self) -> CommandLine:
         return kubectl("uncordon", self.node)
 
 
@@ -133,7 +137,7 @@ class RemoveTaint(NodeEdit):
     def apply_to_node(self, node: Node) -> Node:
         return node.without_taint(self.taint)
 
-    def command(self) -> str:
+    def command(self) -> CommandLine:
         return kubectl("taint", "nodes", self.node, f"{self.taint}-")
 
 
@@ -153,7 +157,7 @@ class RemoveStartupTaint(Edit):
         return f"remove taint {self.key} from {join_few_names(self.nodes)}"
 
     @property
-    def command(self) -> str:
+    def command(self) -> CommandLine:
         return kubectl("taint", "nodes", *self.nodes, f"{self.key}-")
 
     def can_be_made_in(self, cluster: ClusterView) -> bool:
@@ -205,7 +209,7 @@ class TaintOutOfService(NodeEdit):
         cluster = super().apply_to_cluster(cluster).without_objects(Pod, removed_pods)
         return cluster.without_objects(VolumeAttachment, detached)
 
-    def command(self) -> str:
+    def command(self) -> CommandLine:
         return kubectl("taint", "nodes", self.node, str(OUT_OF_SERVICE))
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
@@ -246,7 +250,7 @@ class LabelNode(NodeEdit):
     def apply_to_node(self, node: Node) -> Node:
         return node.with_label(self.key, self.value)
 
-    def command(self) -> str:
+    def command(self) -> CommandLine:
         return kubectl("label", "nodes", self.node, f"{self.key}={self.value}", "--overwrite")
 
 

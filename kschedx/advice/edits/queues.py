@@ -6,7 +6,6 @@ command as a `Step`; `Edit` in `edit.py` documents the methods. The commands are
 calls of Volcano's own client, vcctl.
 """
 
-import shlex
 from collections.abc import Mapping, Sequence
 from typing import Any, ClassVar, Final, Self
 
@@ -25,6 +24,10 @@ from kschedx.base.words import format_count, join_names
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import format_exact, scheduler_amount, show_amount
 from kschedx.model.api.volcano import GROUP_ANNOTATION, PodGroup, Queue
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+    CommandLine,
+)
 from kschedx.model.cluster.names import relative_name
 from kschedx.model.cluster.pod_groups import VOLCANO_JOB_KIND
 from kschedx.model.cluster.printed_commands import merge_patch_command
@@ -320,9 +323,9 @@ class SuspendJob(GroupEdit):
         return Step(self.code, self.message, command=command)
 
 
-def _vcctl(*arguments: str) -> str:
+def _vcctl(*arguments: str) -> CommandLine:
     """Return a quoted vcctl command; empty if vcctl would read a name as an option."""
     options = [argument for argument in arguments if argument.startswith("-")]
     if any(option not in ("-a", "-n", "-N") for option in options):
-        return ""
-    return shlex.join(("vcctl", *arguments))
+        return NO_COMMAND
+    return CommandLine.of("vcctl", *arguments)

@@ -31,9 +31,14 @@ from kschedx.model.api.quantity import (
 )
 from kschedx.model.api.vertical_autoscaler import VerticalPodAutoscaler
 from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+    CommandLine,
+    join_commands,
+)
 from kschedx.model.cluster.mutations.example import template_made_from
 from kschedx.model.cluster.mutations.mutation import containers_of
-from kschedx.model.cluster.printed_commands import delete_command, join_commands, kubectl
+from kschedx.model.cluster.printed_commands import delete_command, kubectl
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.round_amounts import round_amounts, smallest_amount
 from kschedx.model.cluster.views import ClusterView
@@ -300,14 +305,14 @@ class LowerRequest(LowerAmount, PodEdit):
         limit_stays = self.replaces_default or self.keeps_limit
         return self.equals_limit(container.resources) and not limit_stays
 
-    def command(self, template: Pod, workload: Sequence[str]) -> str:
+    def command(self, template: Pod, workload: Sequence[str]) -> CommandLine:
         for container in template.spec.containers:
             if container.name == self.container:
                 amounts = f"{self.resource}={self.quantity}"
                 limits = [f"--limits={amounts}"] if self._limit_follows(container) else []
                 options = "-c", self.container, f"--requests={amounts}", *limits
                 return kubectl("set", "resources", *workload, *options)
-        return ""  # an init container is changed with a patch instead
+        return NO_COMMAND  # an init container is changed with a patch instead
 
 
 def is_pod_request_summed(pod: Pod, resource: str, snapshot: Snapshot) -> bool:

@@ -17,6 +17,9 @@ from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import CSIDriver, PersistentVolumeClaim, StorageClass
 from kschedx.model.cluster.claims import with_storage_class
+from kschedx.model.cluster.command_line import (
+    CommandLine,
+)
 from kschedx.model.cluster.printed_commands import compact_json, kubectl
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.snapshot import with_annotation
@@ -39,7 +42,7 @@ class CopyStorageClass(Edit):
         return f"create StorageClass {self.name} as a copy of {self.original}"
 
     @property
-    def command(self) -> str:
+    def command(self) -> CommandLine:
         return copy_class_command(self.original, self.name)
 
     def rows(self, wording: Wording) -> Iterator[Row]:
@@ -71,7 +74,7 @@ class MarkDefaultClass(Edit):
         return f"mark StorageClass {self.name} as the default"
 
     @property
-    def command(self) -> str:
+    def command(self) -> CommandLine:
         annotation = f"{_DEFAULT_CLASS_ANNOTATION}=true"
         return kubectl("annotate", "sc", self.name, annotation, "--overwrite")
 
@@ -111,7 +114,7 @@ class IgnoreStorageCapacity(Edit):
         return f"set storageCapacity to false in CSIDriver {self.driver}"
 
     @property
-    def command(self) -> str:
+    def command(self) -> CommandLine:
         patch = compact_json({"spec": {"storageCapacity": False}})
         return kubectl("patch", "csidriver", self.driver, "-p", patch)
 

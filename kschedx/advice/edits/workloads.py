@@ -22,6 +22,9 @@ from kschedx.model.api.quantity import PODS, format_exact
 from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Scalable, Workload
+from kschedx.model.cluster.command_line import (
+    CommandLine,
+)
 from kschedx.model.cluster.names import relative_name
 from kschedx.model.cluster.ownership import (
     Owner,
@@ -145,7 +148,7 @@ class WorkloadEdit(Edit):
         return f"{self.kind.lower()}/{self.owner.name}", "-n", self.owner.namespace
 
     @property
-    def scale_command(self) -> str:
+    def scale_command(self) -> CommandLine:
         return kubectl("scale", *self.kubectl_arguments, f"--replicas={self.scales_to}")
 
     def describe_as_scaler_change(self, wording: Wording) -> str:

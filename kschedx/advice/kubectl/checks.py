@@ -11,17 +11,24 @@ from typing import Final, NamedTuple
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.command_line import (
+    Call,
+    CommandLine,
+    Glob,
+)
 from kschedx.model.cluster.ownership import template_owner
 from kschedx.model.cluster.printed_commands import describe_command, kubectl
 from kschedx.model.snapshot.snapshot import Snapshot
 
 ALL_NAMESPACES_FLAG: Final = "--all-namespaces"
 
+KUBELET_LOG_COMMAND: Final = CommandLine.of("journalctl", "-u", "kubelet")
+
 
 class Check(NamedTuple):
     """A read-only command, and the words that follow "look for"."""
 
-    command: str
+    command: CommandLine
     look_for: str
 
     @property
@@ -115,8 +122,14 @@ def node_taints(look_for: str) -> Check:
     return columns("nodes", TAINTS=".spec.taints", look_for=look_for)
 
 
-def on_node(node: str, command: str, look_for: str) -> Check:
-    """Return a check whose `command` the user must run on the node's machine."""
+def on_node(node: str, words: str, look_for: str) -> Check:
+    """Return a check that the user must run on the node's machine.
+
+    `words` is a constant with the program and its arguments, of which the last may be a glob.
+    """
+    program, *arguments = words.split()
+    globs = [Glob(arguments.pop())] if "*" in words else []
+    command = CommandLine(Call(program, tuple(arguments)), *globs)
     return Check(command, f"{look_for} (run it on {node})")
 
 

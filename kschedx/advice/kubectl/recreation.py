@@ -18,13 +18,17 @@ from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.job import JOB_NAME_LABELS, CronJob, Job
 from kschedx.model.api.workloads.workload import Workload, runs_on_schedule
 from kschedx.model.cluster.claims import BINDING_ANNOTATIONS, claim_name, ephemeral_claims
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+    CommandLine,
+    join_commands,
+)
 from kschedx.model.cluster.mutations.mutation import without_label_keys
 from kschedx.model.cluster.ownership import Owner, owner_of, pods_of, template_of
 from kschedx.model.cluster.printed_commands import (
     DELETE_IF_FOUND_OPTIONS,
     copy_command,
     delete_command,
-    join_commands,
     kubectl,
     patch_command,
     replace_command,
@@ -88,7 +92,7 @@ def _loses_nothing(item: Object, snapshot: Snapshot) -> bool:
     return True
 
 
-def recreate_command(item: Object, patch: Sequence[Operation], snapshot: Snapshot) -> str:
+def recreate_command(item: Object, patch: Sequence[Operation], snapshot: Snapshot) -> CommandLine:
     """Return the command that makes a JSON patch take effect in a pod, a Job or a CronJob.
 
     A pod or Job is recreated with the patch; the result is empty if that would lose work or data.
@@ -96,7 +100,7 @@ def recreate_command(item: Object, patch: Sequence[Operation], snapshot: Snapsho
     """
     if not runs_on_schedule(item):
         if not _loses_nothing(item, snapshot):
-            return ""
+            return NO_COMMAND
         arguments = item.kind_name.lower(), item.name, "-n", item.namespace
         if isinstance(item, Pod):
             as_written = _without_merged_keys(apply_patch(item, patch))
@@ -134,7 +138,7 @@ def _without_old_selector(job: Object) -> dict[str, Any]:
     return {"metadata": metadata, "spec": spec}
 
 
-def leftover_commands(item: Object, snapshot: Snapshot) -> Iterator[str]:
+def leftover_commands(item: Object, snapshot: Snapshot) -> Iterator[CommandLine]:
     """Yield the commands that delete what controllers have made for a pod or a Job that is gone.
 
     `--cascade=orphan` keeps all that the object owns, such as its ConfigMaps. But the new object
@@ -184,7 +188,7 @@ def jobs_to_delete(cron: Object, snapshot: Snapshot) -> list[str]:
 
 def recreate_claim_command(
     claim: str, spec: Mapping[str, Any], unused_by: Pod | None = None
-) -> str:
+) -> CommandLine:
     """Return the command that recreates a claim ("namespace/name") with these fields of its spec.
 
     It may be pasted much later, so it first checks that the claim still has no data: the claim must
@@ -200,7 +204,7 @@ def recreate_claim_command(
     return join_commands([still_waits_command(unused_by), replace_command(arguments, patch)])
 
 
-def renew_claim_command(claim: str, template: str, unused_by: Pod | None = None) -> str:
+def renew_claim_command(claim: str, template: str, unused_by: Pod | None = None) -> CommandLine:
     """Return the command line that makes a StatefulSet recreate a claim that has no data.
 
     It deletes the claim ("namespace/name") and its pod. `template` is the name of the
@@ -221,19 +225,21 @@ def renew_claim_command(claim: str, template: str, unused_by: Pod | None = None)
     )
 
 
-def still_unbound_command(claim: Sequence[str]) -> str:
+def still_unbound_command(claim: Sequence[str]) -> CommandLine:
     """Return a command that fails if the claim, given as kubectl's arguments, has a volume."""
     return kubectl("wait", *claim, "--timeout=0", "--for=jsonpath={.status.phase}=Pending")
 
 
-def still_waits_command(pod: Pod) -> str:
+def still_waits_command(pod: Pod) -> CommandLine:
     """Return a command line that fails unless the pod with this uid still waits for a node."""
     states = f"jsonpath={{.metadata.uid}}={pod.metadata.uid}", "condition=PodScheduled=false"
     check = partial(kubectl, "wait", "pod", pod.name, "-n", pod.namespace, "--timeout=0")
     return join_commands(check(f"--for={state}") for state in states)
 
 
-def copy_class_command(original: str, name: str, fields: Mapping[str, str] | None = None) -> str:
+def copy_class_command(
+    original: str, name: str, fields: Mapping[str, str] | None = None
+) -> CommandLine:
     """Return the command line that copies a StorageClass as `name`, with changed `fields`.
 
     The copy has no annotations, and so is never the default class.

@@ -14,6 +14,10 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+    CommandLine,
+)
 from kschedx.model.cluster.managed_by import managed_by
 from kschedx.model.cluster.ownership import pods_of
 from kschedx.model.cluster.printed_commands import patch_command
@@ -28,7 +32,7 @@ class ScalerEdit(NamedTuple):
     """The object to change, such as "ScaledObject web"."""
     rows: tuple[Row, ...]
     """The lines of the answer that show the change as a diff of the manifest."""
-    command: str
+    command: CommandLine
     """The patch command; empty if a deploy tool would undo the patch."""
 
 
@@ -55,7 +59,7 @@ def scaler_edit(
     source = managed_by(scaler, snapshot)
     rows = (source_row(source), diff_row) if source and scaler_type is HPA else (diff_row,)
     command = patch_command(scaler_type.kind, scaler.namespace, scaler_name, {"spec": new_limits})
-    return ScalerEdit(name, rows, "" if source and source.reverts else command)
+    return ScalerEdit(name, rows, NO_COMMAND if source and source.reverts else command)
 
 
 def lower_maximum_rows(

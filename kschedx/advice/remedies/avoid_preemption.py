@@ -66,7 +66,8 @@ class NeverPreempt(RaisePriority):
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         step = super().step(pod, cluster)
         return replace(
-            step, prerequisite=f"{step.prerequisite} --preemption-policy={PREEMPT_NEVER}"
+            step,
+            prerequisite=step.prerequisite.with_arguments(f"--preemption-policy={PREEMPT_NEVER}"),
         )
 
 

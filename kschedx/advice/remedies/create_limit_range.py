@@ -28,6 +28,10 @@ from kschedx.model.api.policy import LimitRange, LimitRangeItem, LimitRangeSpec,
 from kschedx.model.api.quantity import CPU, MEMORY, Quantity, to_nano
 from kschedx.model.api.release import Release
 from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+    CommandLine,
+)
 from kschedx.model.cluster.mutations.addition import changes_additions, is_injected
 from kschedx.model.cluster.mutations.example import example_workload_of
 from kschedx.model.cluster.mutations.examples import examples_in, mutators_of
@@ -96,7 +100,7 @@ class CreateLimitRange(Edit):
         return cluster.with_objects([LimitRange(metadata=metadata, spec=LimitRangeSpec((item,)))])
 
     @property
-    def command(self) -> str:
+    def command(self) -> CommandLine:
         fields = {"default": self._defaults("limits"), "defaultRequest": self._defaults("requests")}
         stated = {key: amounts for key, amounts in fields.items() if amounts}
         manifest = {
@@ -263,7 +267,7 @@ def _default_amount(side: str, resource: str, lacking: Collection[Container | No
 def _as_manual_step(edit: CreateLimitRange, container_names: list[str]) -> ManualStep:
     """Return the edit as a manual step for these injected containers."""
     placeholders = [value for _, _, value in edit.amounts if value.endswith("_LIMIT")]
-    confirm = ""
+    confirm = NO_COMMAND
     look_for = ""
     if placeholders:
         confirm = kubectl("get", "mutatingwebhookconfigurations")

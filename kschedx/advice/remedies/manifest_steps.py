@@ -43,12 +43,8 @@ from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.served_kinds import is_stable
 from kschedx.model.api.workloads.job import JOB_NAME_LABELS
-from kschedx.model.cluster.printed_commands import (
-    forget_replicas_command,
-    join_commands,
-    kschedx,
-    patch_command,
-)
+from kschedx.model.cluster.command_line import join_commands
+from kschedx.model.cluster.printed_commands import forget_replicas_command, kschedx, patch_command
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import (
     ARGO_CD,

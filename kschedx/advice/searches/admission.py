@@ -33,6 +33,9 @@ from kschedx.diagnosis.explain.kueue.diagnosis import AdmissionDiagnosis
 from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence
 from kschedx.diagnosis.explain.leads.lead import Lead
 from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+)
 from kschedx.model.cluster.managed_by import managed_by
 
 
@@ -86,7 +89,7 @@ class _InQueue(FixContext):
         if change.item and (source := managed_by(change.item, self.evidence.snapshot)):
             # A deploy tool manages the object, and may revert a direct patch.
             rows.append(source_row(source))
-            command = "" if source.reverts else step.command
+            command = NO_COMMAND if source.reverts else step.command
             step = replace(step, deployed_by=source.name, command=command)
         for diff in change.diffs:
             # If there is a command, only --details shows the diff.

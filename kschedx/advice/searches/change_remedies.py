@@ -49,6 +49,9 @@ from kschedx.base.record import cached_property, replace
 from kschedx.base.work import Allowance, SearchKind
 from kschedx.changes.scenarios.rollout.report import FailedEdits
 from kschedx.changes.verdicts.risk import RiskCode
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+)
 from kschedx.replay.engine.scheduler import Scheduler
 from kschedx.replay.simulate.experiment import WantedOutcome
 from kschedx.replay.simulate.outcome import Outcome
@@ -184,11 +187,11 @@ class ChangeSolver(Solver[ProposedEdits]):
         Those are the commands that delete pods, name the simulated pod, or patch its template.
         """
         investigation = self.goal.investigation
-        # Without a diagnosed pod, the name is "", which every command contains: all are dropped.
+        # Without a diagnosed pod, the name is "", which every command mentions: all are dropped.
         pod_name = investigation.evidence.pod.name if investigation else ""
-        if step.in_template or step.deleted_pods or pod_name in step.command:
-            step = replace(step, command="")
-        return replace(step, confirm="") if pod_name in step.confirm else step
+        if step.in_template or step.deleted_pods or step.command.mentions(pod_name):
+            step = replace(step, command=NO_COMMAND)
+        return replace(step, confirm=NO_COMMAND) if step.confirm.mentions(pod_name) else step
 
     def replay(self, proposed: ProposedEdits) -> Fix | None:
         """Return the fix that the proposal gives; None if its edits do not work.

@@ -19,6 +19,9 @@ from kschedx.advice.trials.places import MAX_SHOWN
 from kschedx.advice.trials.review import Review
 from kschedx.base.record import cached_property, replace
 from kschedx.base.words import inflect
+from kschedx.model.cluster.command_line import (
+    CommandLine,
+)
 
 _SET_NODES: Final = ManualStep(
     "Set --nodes, if your cluster has more nodes",
@@ -48,7 +51,7 @@ class AssumedClusterSearch(SearchWithCorrections):
             yield Fix.of_manual_step(_SET_NODES)
 
 
-def fixes_for_unrendered(commands: Sequence[str], known: Sequence[Fix]) -> tuple[Fix, ...]:
+def fixes_for_unrendered(commands: Sequence[CommandLine], known: Sequence[Fix]) -> tuple[Fix, ...]:
     """Return the `known` fixes, and one more that tells the user to render the input first.
 
     `commands` has the command that renders each object. The new fix follows those that are shown

@@ -50,7 +50,8 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.field_paths import leaves_in
 from kschedx.model.api.json_patch import Operation
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.printed_commands import helm, join_commands, kubectl
+from kschedx.model.cluster.command_line import join_commands
+from kschedx.model.cluster.printed_commands import helm, kubectl
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.scalers import scaler_of
 from kschedx.model.ecosystem.deploy_tools import HELM
@@ -368,10 +369,7 @@ class _ValueSearch(Record, dict=True):
             return fix
 
         def fill_in_revision(step: Step) -> Step:
-            if (
-                not step.command.startswith("helm rollback")
-                or REVISION_PLACEHOLDER not in step.command
-            ):
+            if REVISION_PLACEHOLDER not in step.command.arguments:
                 return step
             release = self.upgrade.release
             command = helm("rollback", release.name, str(max(numbers)), "-n", release.namespace)

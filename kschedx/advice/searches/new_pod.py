@@ -45,6 +45,9 @@ from kschedx.model.api.meta import OwnerReference
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+)
 from kschedx.model.cluster.pod_workload import top_workload
 from kschedx.model.cluster.references import ObjectName
 from kschedx.replay.simulate.effect_reader import active_pods_of
@@ -225,5 +228,7 @@ def without_commands_on_pod(fix: Fix, pod: Pod) -> Fix:
             steps.append(step)  # it adds nodes, so its commands do not name the pod
             continue
         needs_pod = pod.key in (*step.deleted_pods, step.checked_pod)
-        steps.append(replace(step, command="" if needs_pod else step.command, confirm=""))
+        steps.append(
+            replace(step, command=NO_COMMAND if needs_pod else step.command, confirm=NO_COMMAND)
+        )
     return fix.with_steps(steps)

@@ -60,6 +60,9 @@ from kschedx.model.api.json_patch import Operation
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.rollable import Rollable, strategy_of
 from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+)
 from kschedx.model.cluster.ownership import is_custom_workload, template_owner
 from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.model.cluster.references import ObjectName
@@ -350,7 +353,7 @@ class WithChange(FixContext):
         later_steps = steps_for_edits(later_edits, self._pod, self._cluster)
         if all(_is_in_applied_manifest(step, self.tried.goal) for step in later_steps):
             # The user edits those manifests, instead of patching the objects afterwards.
-            return *steps, *(replace(step, command="") for step in later_steps)
+            return *steps, *(replace(step, command=NO_COMMAND) for step in later_steps)
         return *steps, _MAKE_CHANGE, *later_steps
 
     def _steps_before_drain(self) -> tuple[Step, ...]:

@@ -32,8 +32,8 @@ class RefusalAdvice(Record):
     """What the user must know before following the instruction."""
     harm: str = ""
     """The damage that following the instruction does, such as recreating pods; else empty."""
-    command: str = ""
-    """A shell command that carries out the instruction; empty if there is none."""
+    kubectl_arguments: tuple[str, ...] = ()
+    """The arguments with which kubectl carries out the instruction; empty if it cannot."""
     values: tuple[tuple[str, str | int | None], ...] = ()
     """(name, new value) for the refused field or its sibling fields. None removes the field."""
     can_keep_old_value: bool = False
@@ -93,7 +93,7 @@ class InvalidField(Record):
     @property
     def has_workaround(self) -> bool:
         """Whether a change of the stored object may make the API server accept the manifest."""
-        has_command = bool(self.remedy and self.remedy.command)
+        has_command = bool(self.remedy and self.remedy.kubectl_arguments)
         # A refused `rollingUpdate` section may be left over in the stored object.
         return self.needs_recreation or has_command or self.field.endswith(".rollingUpdate")
 

@@ -1,13 +1,11 @@
 """Builds the shell commands that answers print for users to paste, such as `kubectl patch ...`.
 
 Nothing here runs a command. Names and values come from a cluster or a file and cannot be trusted,
-so they are quoted for the shell. A builder returns an empty string if it cannot write a safe
-command.
+so they are quoted for the shell. A builder returns NO_COMMAND if it cannot write a safe command.
 """
 
 import json
 import re
-import shlex
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import pairwise
 from typing import Any, Final
@@ -18,6 +16,15 @@ from kschedx.model.api.json_patch import Operation, as_merge_patch
 from kschedx.model.api.meta import Object
 from kschedx.model.api.other_object import OtherObject
 from kschedx.model.api.pod import ContainerState, ContainerStatus, Pod
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+    Call,
+    CommandLine,
+    PatchCommand,
+    Redirection,
+    Syntax,
+    join_commands,
+)
 
 DELETE_IF_FOUND_OPTIONS: Final = ("--wait=false", "--ignore-not-found")
 """The options of `kubectl delete` for a pod that may be gone already.
@@ -40,7 +47,7 @@ _LONG_OPTION: Final = lazy_compile(
 """Pattern of the long kubectl options that these commands may contain."""
 
 
-def kubectl(*arguments: str, program: str = "kubectl") -> str:
+def kubectl(*arguments: str, program: str = "kubectl") -> CommandLine:
     """Return a kubectl command with its arguments quoted for the shell.
 
     The arguments may hold any text from a cluster or a file. The result is empty if kubectl would
@@ -54,18 +61,18 @@ def kubectl(*arguments: str, program: str = "kubectl") -> str:
         elif argument in _SHORT_OPTIONS:
             expects_value = True
         elif argument.startswith("-") and not _LONG_OPTION.fullmatch(argument):
-            return ""
-    return shlex.join((program, *arguments))
+            return NO_COMMAND
+    return CommandLine(Call(program, arguments))
 
 
-def kschedx(command: str, *arguments: str, options: Sequence[str] = ()) -> str:
+def kschedx(command: str, *arguments: str, options: Sequence[str] = ()) -> CommandLine:
     """Return a kschedx command line, quoted for the shell.
 
     If an argument begins with "-", "--" is inserted so that it is not read as an option.
     """
     if any(argument.startswith("-") for argument in arguments):
-        return shlex.join(("kschedx", command, *options, "--", *arguments))
-    return shlex.join(("kschedx", command, *arguments, *options))
+        return CommandLine.of("kschedx", command, *options, "--", *arguments)
+    return CommandLine.of("kschedx", command, *arguments, *options)
 
 
 def source_options(arguments: Sequence[str]) -> Iterator[str]:
@@ -75,38 +82,33 @@ def source_options(arguments: Sequence[str]) -> Iterator[str]:
             yield word
 
 
-def with_source_options(command: str, arguments: Sequence[str]) -> str:
+def with_source_options(command: CommandLine, arguments: Sequence[str]) -> CommandLine:
     """Add the user's `-f`, `--context` and `--kubeconfig` options to a suggested kschedx command.
 
     `arguments` is the user's command line. The suggested command then reads the same cluster or
     file. A command of another program, or one that already names a cluster, is returned unchanged.
     """
-    if not command.startswith("kschedx "):
-        return command
-    words = shlex.split(command)
-    if any(word.startswith(("--context=", "--kubeconfig=")) for word in words):
-        return command
-    end_of_options = words.index("--") if "--" in words else len(words)
-    return shlex.join(
-        (*words[:end_of_options], *source_options(arguments), *words[end_of_options:])
-    )
+
+    def add_options(call: Call) -> Call:
+        words = call.arguments
+        if any(word.startswith(("--context=", "--kubeconfig=")) for word in words):
+            return call
+        end = words.index("--") if "--" in words else len(words)
+        return Call(call.program, (*words[:end], *source_options(arguments), *words[end:]))
+
+    return command.with_calls(add_options) if command.programs == {"kschedx"} else command
 
 
-def pipe_into_check_command(arguments: Sequence[str], options: Sequence[str] = ()) -> str:
+def pipe_into_check_command(arguments: Sequence[str], options: Sequence[str] = ()) -> CommandLine:
     """Return a command line that pipes the output of the command `arguments` into `kschedx check`.
 
     `options` are added to `kschedx check`.
     """
-    return f"{shlex.join(arguments)} | {shlex.join(('kschedx', 'check', '-', *options))}"
+    check = CommandLine.of("kschedx", "check", "-", *options)
+    return join_commands([CommandLine.of(*arguments), check], Syntax.PIPE)
 
 
-def join_commands(commands: Iterable[str], separator: str = " && ") -> str:
-    """Join commands into one line, by default with &&. Return an empty string if any is empty."""
-    parts = tuple(commands)
-    return separator.join(parts) if all(parts) else ""
-
-
-def patch_command(kind: str, namespace: str, name: str, patch: object) -> str:
+def patch_command(kind: str, namespace: str, name: str, patch: object) -> CommandLine:
     """Return the kubectl command that patches an object.
 
     `patch` is a JSON patch, or a merge patch if it is a dict. A JSON patch is converted to a merge
@@ -114,7 +116,7 @@ def patch_command(kind: str, namespace: str, name: str, patch: object) -> str:
     """
     if isinstance(patch, list | tuple):
         patch = as_merge_patch(patch) or patch
-    return kubectl(
+    command = kubectl(
         "patch",
         f"{kind.lower()}/{name}",
         "-n",
@@ -123,9 +125,12 @@ def patch_command(kind: str, namespace: str, name: str, patch: object) -> str:
         "-p",
         compact_json(patch),
     )
+    return PatchCommand(*command.parts)
 
 
-def merge_patch_command(item: str, name: str, namespace: str, spec: Mapping[str, Any]) -> str:
+def merge_patch_command(
+    item: str, name: str, namespace: str, spec: Mapping[str, Any]
+) -> CommandLine:
     """Return the command that patches a custom resource's spec. `item` is its kind and group."""
     namespace_option = ("-n", namespace) if namespace else ()
     return kubectl(
@@ -138,7 +143,7 @@ def _patch_type(patch: object) -> str:
     return "--type=merge" if isinstance(patch, dict) else "--type=json"
 
 
-def await_revision_command(namespace: str, name: str, old: str) -> str:
+def await_revision_command(namespace: str, name: str, old: str) -> CommandLine:
     """Return a command that waits until a StatefulSet's `updateRevision` is no longer `old`.
 
     The result is empty if `old` is empty.
@@ -146,8 +151,9 @@ def await_revision_command(namespace: str, name: str, old: str) -> str:
     path = "jsonpath={.status.updateRevision}"
     get_revision = kubectl("get", f"statefulset/{name}", "-n", namespace, "-o", path)
     if not get_revision or not old:
-        return ""
-    return f"while {get_revision} | grep -qxFe {shlex.quote(old)}; do sleep 5; done"
+        return NO_COMMAND
+    is_old = *get_revision.parts, Syntax.PIPE, Call("grep", ("-qxFe", old))
+    return CommandLine(Syntax.WHILE, *is_old, Syntax.DO, Call("sleep", ("5",)), Syntax.DONE)
 
 
 class ResourcePatch(Record):
@@ -161,11 +167,11 @@ class ResourcePatch(Record):
     """A merge patch, or a JSON patch if items of a list change."""
 
     @property
-    def command(self) -> str:
+    def command(self) -> CommandLine:
         return patch_command(f"{self.kind}.{self.group}", self.namespace, self.name, self.change)
 
 
-def replace_command(item: Sequence[str], *patches: object) -> str:
+def replace_command(item: Sequence[str], *patches: object) -> CommandLine:
     """Return a command line that recreates an object, in order to change immutable fields.
 
     `item` holds the kubectl arguments that name the object, such as ("pod", "web-0", "-n",
@@ -185,21 +191,21 @@ def saved_file(item: Sequence[str]) -> str:
     return re.sub(r"[^a-z0-9.-]", "-", f"saved-{item[0]}-{item[1]}.json")
 
 
-def save_command(item: Sequence[str]) -> str:
+def save_command(item: Sequence[str]) -> CommandLine:
     """Return the command that saves a copy of the object that the kubectl arguments `item` name.
 
     It appends to the file, which a second run would otherwise empty once the object is gone.
     """
     get = kubectl("get", *item, "-o", "json")
-    return get and f"{get} >> {saved_file(item)}"
+    return get and CommandLine(*get.parts, Redirection(saved_file(item), appends=True))
 
 
-def copy_command(item: Sequence[str], patch: object) -> str:
+def copy_command(item: Sequence[str], patch: object) -> CommandLine:
     """Return a command line that creates a copy of an object. `patch` must give it a new name."""
     return _patched_copy_command(("get", *item), [patch], ["create"])
 
 
-def forget_replicas_command(kind: str, namespace: str, name: str) -> str:
+def forget_replicas_command(kind: str, namespace: str, name: str) -> CommandLine:
     """Return a pipe that takes `replicas` out of the last applied manifest of a workload."""
     view = "apply", "view-last-applied", f"{kind.lower()}/{name}", "-n", namespace
     patch = {"spec": {"replicas": None}}
@@ -208,7 +214,7 @@ def forget_replicas_command(kind: str, namespace: str, name: str) -> str:
 
 def _patched_copy_command(
     first: Sequence[str], patches: Sequence[object], then: Sequence[str]
-) -> str:
+) -> CommandLine:
     """Return a pipe that patches locally what the subcommand `first` prints, and ends in `then`."""
     changes = ((_patch_type(patch), "-p", compact_json(patch)) for patch in patches if patch)
     commands = (
@@ -216,20 +222,21 @@ def _patched_copy_command(
         *(kubectl("patch", "--local", "-f", "-", *change, "-o", "json") for change in changes),
         kubectl(*then, "-f", "-"),
     )
-    return join_commands(commands, " | ")
+    return join_commands(commands, Syntax.PIPE)
 
 
-def create_command(manifest: Mapping[str, Any]) -> str:
+def create_command(manifest: Mapping[str, Any]) -> CommandLine:
     """Return the command line that creates an object."""
-    return f"printf %s {shlex.quote(compact_json(manifest))} | {kubectl('create', '-f', '-')}"
+    print_manifest = CommandLine.of("printf", "%s", compact_json(manifest))
+    return join_commands([print_manifest, kubectl("create", "-f", "-")], Syntax.PIPE)
 
 
-def helm(*arguments: str) -> str:
+def helm(*arguments: str) -> CommandLine:
     """Return a helm command, with the same quoting and the same check of options as `kubectl`."""
     return kubectl(*arguments, program="helm")
 
 
-def delete_command(pods: Iterable[str], *options: str) -> str:
+def delete_command(pods: Iterable[str], *options: str) -> CommandLine:
     """Return the command line that deletes these pods, given as "namespace/name"."""
     by_namespace: dict[str, list[str]] = {}
     for namespace, _, name in (key.partition("/") for key in pods):
@@ -240,7 +247,7 @@ def delete_command(pods: Iterable[str], *options: str) -> str:
     )
 
 
-def log_command(pod: Pod, container: str = "") -> str:
+def log_command(pod: Pod, container: str = "") -> CommandLine:
     """Return the command that shows a container's log, or that of its last run if it has crashed.
 
     If `container` is empty, the command is for the pod's only container, or else for all of them.
@@ -272,7 +279,7 @@ def _has_crashed(status: ContainerStatus, *, is_asked_for: bool) -> bool:
     return is_asked_for or status.state != ContainerState()
 
 
-def describe_command(item: Object) -> str:
+def describe_command(item: Object) -> CommandLine:
     """Return the command that shows an object with its events."""
     kind = item.kind_name
     name = item.name
@@ -288,6 +295,7 @@ def compact_json(value: object) -> str:
     return json.dumps(value, separators=(",", ":"))
 
 
-def save_objects_command(resources: str) -> str:
+def save_objects_command(resources: str) -> CommandLine:
     """Return the command that saves objects, such as "nodes,pods", in the file more.json."""
-    return f"{kubectl('get', resources, '-o', 'json')} -A > more.json"
+    get = kubectl("get", resources, "-o", "json").with_arguments("-A")
+    return get and CommandLine(*get.parts, Redirection("more.json"))

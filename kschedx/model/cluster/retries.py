@@ -10,6 +10,10 @@ from typing import Final
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+    CommandLine,
+)
 from kschedx.model.cluster.events import events_of
 from kschedx.model.cluster.ownership import pods_of, replica_sets_of
 from kschedx.model.cluster.printed_commands import kubectl
@@ -52,11 +56,11 @@ def names_to_retry(item: Object, snapshot: Snapshot) -> list[str]:
     return names
 
 
-def retry_command(item: Object, cluster: ClusterView) -> str:
+def retry_command(item: Object, cluster: ClusterView) -> CommandLine:
     """Return the command that ends the pause of a workload's controller; empty if there is none."""
     names = names_to_retry(item, cluster.snapshot)
     if not names:
-        return ""
+        return NO_COMMAND
     # Any update of the object that creates the pods makes its controller try again.
     annotation = f"retried-at={cluster.calendar.start:%Y%m%dT%H%M%S}"
     return kubectl("annotate", *names, "-n", item.namespace, "--overwrite", annotation)

@@ -9,7 +9,6 @@ The commands were compared with the sources of gcloud 588, azure-cli 2.91 and bo
 """
 
 import re
-import shlex
 from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
@@ -404,8 +403,8 @@ class _WithPlaceholders(dict[str, object]):
         return key.upper()
 
 
-def cloud_command(template: str, values: Values) -> str:
-    """Return a command template filled in with `values`, and quoted for the shell.
+def command_words(template: str, values: Values) -> list[str]:
+    """Return the program and the arguments of a command template, filled in with `values`.
 
     A missing value becomes a placeholder in capitals. An empty value drops the option before it.
     """
@@ -420,4 +419,4 @@ def cloud_command(template: str, values: Values) -> str:
             words.pop()  # the option that the value belongs to, such as --profile
         else:
             words.append(str(value))
-    return shlex.join(words)
+    return words

@@ -73,7 +73,7 @@ UNKNOWN_UID_PREFIX: Final = "unknown:"
 """The prefix of the placeholder for a uid. It shows that the object exists in a real cluster."""
 
 
-def has_placeholder(command: str) -> bool:
-    """Return whether a shell command contains the placeholder for a name, and so cannot be run."""
-    words = command.replace("/", " ").replace("=", " ").split()
-    return UNNAMED in words or NO_NAME in command or SOME_NODE in command
+def is_unknown_name(argument: str) -> bool:
+    """Return whether an argument of a command, such as "pod/unnamed", has a name's placeholder."""
+    words = argument.replace("/", " ").replace("=", " ").split()
+    return UNNAMED in words or NO_NAME in argument or SOME_NODE in argument

@@ -101,6 +101,8 @@ def _convert(value: Any) -> Any:
         return _convert_record(value)
     if isinstance(value, enum.Enum):
         return code(value)
+    if isinstance(value, str):  # a subclass, such as a CommandLine
+        return str(value)
     if isinstance(value, Mapping):
         return {str(key): _convert(item) for key, item in value.items()}
     if isinstance(value, tuple) and hasattr(value, "_asdict"):  # a named tuple

@@ -34,6 +34,9 @@ from kschedx.findings.findings import (
     format_position,
 )
 from kschedx.findings.rules import NOT_CHECKED, RULE_BY_CODE
+from kschedx.model.cluster.command_line import (
+    CommandLine,
+)
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.files.field_path import ManifestField
 from kschedx.model.snapshot.files.repository_parts import PartState, RepositoryPart
@@ -64,7 +67,7 @@ class Affected(Record):
     """
     amount: int
     """The size of the problem for this object, such as the number of affected pods."""
-    command: str
+    command: CommandLine
     """A shell command that renders the input, such as a Helm chart, and checks the result.
 
     Empty if the input needs no rendering.

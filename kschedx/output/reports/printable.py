@@ -13,6 +13,10 @@ from typing import Any, Final, TypeVar
 
 from kschedx.base.record import Record, replace
 from kschedx.base.words import printable
+from kschedx.model.cluster.command_line import (
+    Call,
+    CommandLine,
+)
 
 Value = TypeVar("Value")
 Part = TypeVar("Part")
@@ -26,7 +30,15 @@ def printable_report(report: Value) -> Value:
     Names, labels and messages are untrusted, because anyone who can create objects in the cluster
     can set them.
     """
-    return replace_parts(report, str, printable)
+    return replace_parts(report, str, _printable_text)
+
+
+def _printable_text(text: str) -> str:
+    """Escape a text. A command stays a `CommandLine`, whose arguments are escaped."""
+    escaped = printable(text)
+    if escaped is text or not isinstance(text, CommandLine):
+        return escaped
+    return text.with_calls(lambda call: Call(call.program, tuple(map(printable, call.arguments))))
 
 
 def replace_parts(report: Value, kind: type[Part], change: Callable[[Part], Part]) -> Value:

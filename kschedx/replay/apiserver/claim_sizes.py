@@ -14,7 +14,7 @@ from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.storage import PersistentVolumeClaim, StorageClass
 from kschedx.model.api.validation import InvalidField, RefusalAdvice
 from kschedx.model.cluster.claims import storage_bytes, storage_class_name, storage_nano
-from kschedx.model.cluster.printed_commands import compact_json, kubectl
+from kschedx.model.cluster.printed_commands import compact_json
 from kschedx.model.cluster.quotas import claim_use, quota_exceeded
 from kschedx.model.snapshot.admission.admit import Admission
 
@@ -137,9 +137,9 @@ def _refused_expansion(
     elif not storage_class.allow_volume_expansion:
         action = "Allow expansion, if the driver supports it"
         patch = compact_json({"allowVolumeExpansion": True})
-        command = kubectl("patch", f"storageclass/{class_name}", "-p", patch)
+        arguments = "patch", f"storageclass/{class_name}", "-p", patch
         yield InvalidField(
             SIZE_FIELD,
             f"cannot grow {sizes}: StorageClass {class_name} does not allow expansion",
-            RefusalAdvice(action, command=command, can_keep_old_value=True),
+            RefusalAdvice(action, kubectl_arguments=arguments, can_keep_old_value=True),
         )

@@ -23,7 +23,6 @@ from kschedx.model.api.release import Release
 from kschedx.model.api.schema import Value
 from kschedx.model.api.served_kinds import kind_with_group
 from kschedx.model.api.validation import InvalidField, RefusalAdvice
-from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.allow_list import apply_allow_list
 from kschedx.model.snapshot.custom_resources import value_at
@@ -182,7 +181,7 @@ def _with_advice(refused: InvalidField, name: ObjectName) -> InvalidField:
     namespace = ("-n", name.namespace) if name.namespace else ()
     remedy = RefusalAdvice(
         f"Delete the {name.kind} before you apply",
-        command=kubectl("delete", f"{name.kind.lower()}/{name.name}", *namespace),
+        kubectl_arguments=("delete", f"{name.kind.lower()}/{name.name}", *namespace),
         can_keep_old_value=True,
     )
     if name.kind in _BINDINGS:

@@ -11,7 +11,6 @@ from typing import Final
 
 from kschedx.model.api.schema import Value
 from kschedx.model.api.validation import InvalidField, RefusalAdvice, ValidationFault
-from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.other_objects import is_custom
@@ -88,8 +87,12 @@ def dropped_resource_version(named: RequestedObject, stored: Value) -> Iterator[
         remedy = RefusalAdvice(
             "Remove the annotation with the last manifest before you apply",
             note="that apply then removes no field that only the last manifest has",
-            command=kubectl(
-                "annotate", name.kind.lower(), name.name, *namespace_flag, f"{LAST_APPLIED}-"
+            kubectl_arguments=(
+                "annotate",
+                name.kind.lower(),
+                name.name,
+                *namespace_flag,
+                f"{LAST_APPLIED}-",
             ),
         )
         why = "must be specified, because the last applied manifest has it"

@@ -8,12 +8,15 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.advice.kubectl.shell import with_cluster_options
 from kschedx.cli.main import run
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+    Syntax,
+    join_commands,
+)
 from kschedx.model.cluster.printed_commands import (
     await_revision_command,
     delete_command,
-    join_commands,
     kschedx,
     kubectl,
     replace_command,
@@ -29,7 +32,7 @@ def test_a_name_is_never_an_option(name: str) -> None:
     assert kubectl("label", "nodes", "n1", f"{name}=x", "--overwrite") == ""
     assert delete_command(["default/web", f"default/{name}"]) == ""
     assert replace_command(("pod", name, "-n", "default"), []) == ""
-    assert join_commands(["kubectl get nodes", ""]) == ""
+    assert join_commands([kubectl("get", "nodes"), NO_COMMAND]) == ""
 
 
 def test_an_option_takes_any_value() -> None:
@@ -62,7 +65,7 @@ def test_a_pod_called_all_is_not_deleted_by_name(
 def test_the_wait_for_a_revision_gets_options_and_quotes_its_values() -> None:
     line = await_revision_command("default", "db", "-x; y")
 
-    assert with_cluster_options(line, [("--context", "a")]).startswith(
+    assert line.with_cluster_options([("--context", "a")]).startswith(
         "while kubectl --context=a get "
     )
     assert " | grep -qxFe '-x; y'; do " in line
@@ -70,9 +73,10 @@ def test_the_wait_for_a_revision_gets_options_and_quotes_its_values() -> None:
 
 
 def test_options_go_to_every_kubectl_and_into_no_argument() -> None:
-    line = 'kubectl get x | kubectl patch -p \'{"a": "it\'"\'"\'s | kubectl "}\' && kubectl y'
+    patch = kubectl("patch", "-p", '{"a": "it\'s | kubectl "}')
+    line = join_commands([join_commands([kubectl("get", "x"), patch], Syntax.PIPE), kubectl("y")])
 
-    assert with_cluster_options(line, [("--context", "a b")]) == (
+    assert line.with_cluster_options([("--context", "a b")]) == (
         line.replace("kubectl get", "kubectl '--context=a b' get")
         .replace("kubectl patch", "kubectl '--context=a b' patch")
         .replace("kubectl y", "kubectl '--context=a b' y")
@@ -81,12 +85,13 @@ def test_options_go_to_every_kubectl_and_into_no_argument() -> None:
 
 BUILDERS = ("kubectl", "helm", "delete_command", "replace_command", "copy_command", "checks.get")
 NOT_FOR_BUILDERS = {
+    "checks.py": {"-u"},
     "flags.py": {"--applyset", "--as", "--cluster", "--kuberc", "--server", "--token", "--user"},
     "helm_values.py": {"--reset-then-reuse-values"},
     "new_pools.py": {"--enable-autoscaling", "--enable-cluster-autoscaler"},
-    "printed_commands.py": {"--context", "--filename", "--kubeconfig"},
+    "printed_commands.py": {"-A", "--context", "--filename", "--kubeconfig"},
 }
-"""The options that these modules use only for the user's own command, or for a cloud's."""
+"""The options that these modules use only for other programs, or add after a builder's check."""
 
 
 def options_in(tree: ast.AST) -> set[str]:

@@ -20,6 +20,9 @@ from typing import Any, Final, Literal, Union, get_args, get_origin, get_type_hi
 from kschedx.advice.fix import Fix
 from kschedx.base.published import SHORTENED, published
 from kschedx.base.record import Record
+from kschedx.model.cluster.command_line import (
+    CommandLine,
+)
 from kschedx.output.render.fix_json import FixJson
 from kschedx.output.render.json import (
     API_VERSION,
@@ -35,6 +38,7 @@ Schema = dict[str, Any]
 
 _PLAIN: Final[Mapping[Any, Schema]] = {
     str: {"type": "string"},
+    CommandLine: {"type": "string"},
     int: {"type": "integer"},
     float: {"type": "number"},
     Fraction: {"type": "number"},

@@ -11,7 +11,6 @@ from typing import Any
 
 import pytest
 
-from kschedx.advice.kubectl.shell import pasted_lines
 from kschedx.answers.setup import set_up
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.base.errors import KschedxError
@@ -99,7 +98,7 @@ def test_no_line_is_too_long_and_commands_are_whole_or_left_out(name: str, width
         if explanation.fixes is not None
         for fix in explanation.fixes.items
         for command in fix.commands
-        for line in pasted_lines(command)
+        for line in command.pasted_lines()
     ]
 
     shown = [

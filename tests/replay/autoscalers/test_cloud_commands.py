@@ -6,12 +6,12 @@ import shlex
 
 import pytest
 
-from kschedx.advice.kubectl.shell import with_cluster_options
 from kschedx.cli.main import run
 from kschedx.model.ecosystem import clouds
 from kschedx.model.snapshot.live.access import ClusterAccess
 from kschedx.model.snapshot.live.cloud_names import cloud_names
 from kschedx.model.snapshot.live.kubeconfig import ClusterEntry, Kubeconfig, Overrides
+from tests.command_lines import command_line
 from tests.model.snapshot.live.listing_server import ListingServer
 from tests.replay.autoscalers.cloud_clusters import (
     EKS,
@@ -491,9 +491,9 @@ def test_larger_nodes_get_a_new_pool(nodes, groups, command, why):
 
 
 def test_management_cluster_does_not_get_the_context_of_the_question():
-    line = f"{MANAGEMENT} scale x && kubectl get nodes"
+    line = command_line(f"{MANAGEMENT} scale x", "kubectl get nodes")
 
-    assert with_cluster_options(line, [("--context", "prod")]) == line.replace(
+    assert line.with_cluster_options([("--context", "prod")]) == line.replace(
         "get", "--context=prod get"
     )
 

@@ -19,6 +19,10 @@ from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.detection.refusals.fields import refused_fields
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.validation import InvalidField
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+)
+from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.model.cluster.references import ObjectName
 from kschedx.replay.simulate.control_plane import ControlPlane
 
@@ -59,7 +63,7 @@ def _manual_fix(refused: InvalidField) -> Fix | None:
     step = ManualStep(
         advice.action,
         tuple(row for row in rows if row.text),
-        advice.command,
+        kubectl(*advice.kubectl_arguments) if advice.kubectl_arguments else NO_COMMAND,
         result="the API server accepts the manifest",
         remedy=RemedyKind.CORRECT_VALUE,
     )

@@ -32,8 +32,9 @@ from kschedx.model.api.field_paths import field_at
 from kschedx.model.api.json_patch import diff_documents
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
 from kschedx.model.api.validation import format_path
+from kschedx.model.cluster.command_line import join_commands
 from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.printed_commands import compact_json, join_commands, kubectl
+from kschedx.model.cluster.printed_commands import compact_json, kubectl
 from kschedx.model.cluster.references import ObjectIdentity, ObjectName
 from kschedx.replay.apiserver.corrections import FieldCorrection, apply_field_corrections
 from kschedx.replay.simulate.outcome import Outcome

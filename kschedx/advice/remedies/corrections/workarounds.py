@@ -35,8 +35,13 @@ from kschedx.model.api.storage import SHARED_MODES, PersistentVolumeClaim
 from kschedx.model.api.workloads.rollable import Rollable, as_rollable
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.claims import named_claims
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+    CommandLine,
+    join_commands,
+)
 from kschedx.model.cluster.ownership import replicas_of
-from kschedx.model.cluster.printed_commands import join_commands, kubectl, patch_command
+from kschedx.model.cluster.printed_commands import kubectl, patch_command
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.tool_options import ARGO_CD_SERVER_SIDE
 from kschedx.model.snapshot.admission.defaults import apply_defaults
@@ -77,7 +82,7 @@ class _Workaround(Record):
     """The workload as it is then applied."""
     action: str
     rows: tuple[Row, ...]
-    commands: tuple[str, ...]
+    commands: tuple[CommandLine, ...]
     orphans: Sequence[Pod] = ()
     """The old pods that keep running without a controller. The last command deletes them."""
     remedy: RemedyKind = RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM
@@ -320,7 +325,7 @@ def _recreations(
                 drawbacks=scale_down,
             )
 
-    commands: tuple[str, ...]
+    commands: tuple[CommandLine, ...]
     if old.has_ordinals:
         # Deleting a StatefulSet together with its pods may delete its claims.
         commands = (delete_without_pods, pods.command("delete", "pods"))
@@ -384,10 +389,10 @@ class _OldPods(Record):
             own_pods, old.namespace, _exclusive_selector(old, own_pods, labels_of_others)
         )
 
-    def command(self, verb: str, kind: str, *arguments: str) -> str:
+    def command(self, verb: str, kind: str, *arguments: str) -> CommandLine:
         """Return a kubectl command for the objects that `selector` matches; empty without one."""
         if not self.selector:
-            return ""
+            return NO_COMMAND
         return kubectl(verb, kind, "-n", self.namespace, "-l", self.selector, *arguments)
 
 

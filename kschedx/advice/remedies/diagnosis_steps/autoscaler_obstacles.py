@@ -32,6 +32,9 @@ from kschedx.diagnosis.explain.diagnoses.capacity.lacks_room import (
     shortage_of,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.model.cluster.command_line import (
+    CommandLine,
+)
 from kschedx.model.cluster.events import events_of
 from kschedx.model.cluster.needs import GIVE_UP_SECONDS
 from kschedx.model.cluster.printed_commands import describe_command, kubectl
@@ -101,7 +104,7 @@ def autoscaler_held_back_steps(
 
 def _confirming_command(
     diagnosis: AutoscalerHeldBack, scale_up: ScaleUpReport, evidence: Evidence
-) -> str:
+) -> CommandLine:
     """Return the command that shows the obstacle in the autoscaler's status or the pod's events."""
     obstacle = diagnosis.obstacle
     if diagnosis.autoscaler == KARPENTER and (not scale_up.event or obstacle == Obstacle.FAULT):

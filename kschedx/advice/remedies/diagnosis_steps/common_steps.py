@@ -30,6 +30,9 @@ from kschedx.diagnosis.explain.reported.recorded import quoted_reason
 from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.quantity import PODS
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+)
 from kschedx.model.cluster.events import latest_event
 from kschedx.model.cluster.operators import operator_of_pod
 from kschedx.model.cluster.ownership import workload_kind
@@ -93,10 +96,12 @@ def recreate_step(
     make_step = partial(ManualStep, result=result, remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM)
     if owner is None:
         # Nothing recreates this pod, so the command has to do it, or else the user.
-        command = recreate_command(pod, (), evidence.snapshot) if evidence.pod_exists else ""
+        command = (
+            recreate_command(pod, (), evidence.snapshot) if evidence.pod_exists else NO_COMMAND
+        )
         if command and (refusal := pod_refusal(pod, evidence.snapshot)):
             notes += (Row(Label.HARM, f"the API server would refuse the same pod: {refusal}"),)
-            command = ""
+            command = NO_COMMAND
         if not command:
             check = checks.manifest(
                 "pod", pod.key, "its manifest. Save it, as it has no controller"
@@ -235,7 +240,7 @@ def check_component_step(actor: Actor) -> ManualStep:
     if known.may_be_hidden:
         notes.append(ASK_PROVIDER)
     action = f"Check that {name} runs, and read its log"
-    command = describe_command(lease) if lease is not None else ""
+    command = describe_command(lease) if lease is not None else NO_COMMAND
     if known.is_part_of_kubernetes and not command:
         command = kubectl("describe", "lease", known.lease, "-n", "kube-system")
     if command:

@@ -23,10 +23,10 @@ from kschedx.diagnosis.explain.diagnoses.workloads.states import SelectsNoNode, 
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.workloads.workload import Templated, Workload
+from kschedx.model.cluster.command_line import join_commands
 from kschedx.model.cluster.daemon_pods import DaemonNodeFilter
 from kschedx.model.cluster.names import object_name
 from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.printed_commands import join_commands
 
 
 def selects_no_node_steps(diagnosis: SelectsNoNode, evidence: Evidence) -> Iterator[ManualStep]:

@@ -25,10 +25,14 @@ from kschedx.diagnosis.explain.diagnoses.foreign_rules import (
 )
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+    join_commands,
+)
 from kschedx.model.cluster.node_kinds import is_openshift
 from kschedx.model.cluster.operators import operator_of_pod
 from kschedx.model.cluster.ownership import controller_chain, rollable_owner
-from kschedx.model.cluster.printed_commands import delete_command, join_commands, kubectl
+from kschedx.model.cluster.printed_commands import delete_command, kubectl
 from kschedx.model.ecosystem.node_selectors import (
     OPENSHIFT_DEFAULT,
     OPENSHIFT_SCHEDULER,
@@ -144,7 +148,7 @@ def clear_annotation_step(annotation: str, evidence: Evidence) -> ManualStep:
         result="new pods do not get the rule",
         edits=edits,
         deleted_pods=(pod.key,) if deletes_pod else (),
-        confirm=kubectl("get", *OPENSHIFT_SCHEDULER, "-o", "yaml") if shows_default else "",
+        confirm=kubectl("get", *OPENSHIFT_SCHEDULER, "-o", "yaml") if shows_default else NO_COMMAND,
         look_for="defaultNodeSelector",
         remedy=RemedyKind.CORRECT_VALUE,
     )

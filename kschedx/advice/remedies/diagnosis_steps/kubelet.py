@@ -436,7 +436,7 @@ def _kubelet_log_step(evidence: Evidence, *notes: Row) -> ManualStep:
     pod = evidence.pod
     action = f"Read the kubelet's log on {pod.spec.node_name}"
     lines = f"lines about {pod.name}"
-    return reading_step(action, "journalctl -u kubelet", *notes, look_for=lines)
+    return reading_step(action, checks.KUBELET_LOG_COMMAND, *notes, look_for=lines)
 
 
 def recreate_stuck_pod_steps(evidence: Evidence) -> tuple[ManualStep, ...]:

@@ -23,6 +23,9 @@ from kschedx.diagnosis.explain.diagnoses.kubelet.placed import symptom_of
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.claims import bound_volumes
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+)
 from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.model.ecosystem.start_failures import (
     POD_SPEC_ERRORS,
@@ -89,7 +92,7 @@ def check_for_advice(advice: Advice, evidence: Evidence) -> Check:
     if advice.on_node:  # a command to run on the node's machine
         return checks.on_node(node, advice.on_node, look_for)
     if not look_for:
-        return Check("", "")
+        return Check(NO_COMMAND, "")
     describe_accounts = kubectl("describe", "serviceaccounts", "-n", pod.namespace)
     return {
         CheckKind.KUBELET_LOG: checks.kubelet_log(node, look_for),

@@ -34,6 +34,9 @@ from kschedx.diagnosis.explain.leads.actors import Actor, ActorState
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.node import Taint
 from kschedx.model.api.policy import PodDisruptionBudget
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+)
 from kschedx.model.cluster.needs import NeedKind
 from kschedx.model.cluster.node_kinds import is_control_plane, is_made_by_provider
 from kschedx.model.cluster.printed_commands import kschedx, kubectl
@@ -66,7 +69,9 @@ class DrainHeldUpProposer(Proposer):
             f"{evidence.name(diagnosis.budget)}",
             (Row(Label.HARM, harm),),
             result=f"the drain ends, so that {diagnosis.names} can be uncordoned or replaced",
-            confirm="" if evidence.snapshot.unknown else kschedx("simulate-drain", node_name),
+            confirm=NO_COMMAND
+            if evidence.snapshot.unknown
+            else kschedx("simulate-drain", node_name),
             remedy=RemedyKind.LOOSEN_BUDGET,
         )
         pods_on_node = evidence.cluster.nodes[node_name].pods

@@ -151,7 +151,7 @@ def no_nodes_steps(diagnosis: NoNodes, evidence: Evidence) -> Iterator[ManualSte
         )
         yield ManualStep(
             "Read the kubelet's log on a machine, if any runs",
-            confirm="journalctl -u kubelet",
+            confirm=checks.KUBELET_LOG_COMMAND,
             look_for="missing credentials, or no route to the API server",
             changes=False,
             remedy=RemedyKind.ADD_MACHINES,

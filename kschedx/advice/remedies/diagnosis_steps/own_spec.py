@@ -24,6 +24,9 @@ from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.pod import Pod, ResourceRequirements
 from kschedx.model.api.quantity import MEMORY, format_exact, scheduler_amount
 from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+)
 from kschedx.model.cluster.operators import find_object, operator_of_pod
 from kschedx.model.cluster.references import ObjectIdentity, ObjectName
 from kschedx.model.snapshot.kinds import POD_SPEC_PATHS
@@ -47,7 +50,7 @@ def spec_field_check(evidence: Evidence, field: str, look_for: str) -> Check:
     item = evidence.pod if evidence.pod_exists else evidence.template_owner
     target = ObjectIdentity.of(item) if item is not None else None
     if not (target and target.kind in POD_SPEC_PATHS and find_object(target, evidence.snapshot)):
-        return Check("", "")
+        return Check(NO_COMMAND, "")
     output_format = f"jsonpath={{{_pod_spec_path(target.kind)}.{field}}}"
     object_arguments = target.kind.lower(), target.name, "-n", target.namespace
     return checks.get(*object_arguments, "-o", output_format, look_for=look_for)

@@ -47,6 +47,9 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.command_line import (
+    CommandLine,
+)
 from kschedx.model.cluster.daemon_pods import why_excluded
 from kschedx.model.cluster.health import (
     LOST_SANDBOX,
@@ -79,7 +82,9 @@ _DEADLOCK_CHECKS: Final = {
         look_for="the configuration to change",
     ),
 }
-_RESTART_KUBELET: Final = "ssh ITS_ADDRESS sudo systemctl restart kubelet"
+_RESTART_KUBELET: Final = CommandLine.of(
+    "ssh", "ITS_ADDRESS", "sudo", "systemctl", "restart", "kubelet"
+)
 _NAMESPACE_NAME_LABEL: Final = "kubernetes.io/metadata.name"
 _REPAIR_ACTIONS: Final = {
     OUT_OF_MEMORY: "Give {} a higher memory limit, as it was OOMKilled",

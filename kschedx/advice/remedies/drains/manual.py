@@ -38,14 +38,12 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.cluster.health import OUT_OF_MEMORY, fault_of
-from kschedx.model.cluster.printed_commands import (
-    delete_command,
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
     join_commands,
-    kschedx,
-    kubectl,
-    log_command,
 )
+from kschedx.model.cluster.health import OUT_OF_MEMORY, fault_of
+from kschedx.model.cluster.printed_commands import delete_command, kschedx, kubectl, log_command
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.simulate.controllers.disruption import covered_pods
 from kschedx.replay.simulate.live_pod import LivePod
@@ -81,7 +79,9 @@ def _steps_to_satisfy_budget(
         # An obstacle is the reason why an operator lets its budget keep the pod.
         obstacle = operators.obstacle(key, blocked.pod)
         if obstacle and obstacle.advice:
-            command = kubectl("uncordon", blocked.pod.node) if obstacle.advises_uncordon else ""
+            command = (
+                kubectl("uncordon", blocked.pod.node) if obstacle.advises_uncordon else NO_COMMAND
+            )
             step = ManualStep(obstacle.advice, command=command, result=_ALLOWS_EVICTION)
             yield step if command else step.with_check(budget_check(key))
         if mover := operators.mover_pod(key):

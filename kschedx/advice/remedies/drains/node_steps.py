@@ -16,13 +16,16 @@ from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.changes.scenarios.drain.node_replacement import NodeReplacement
 from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.cluster.command_line import (
+    CommandLine,
+)
 from kschedx.model.cluster.printed_commands import kubectl
 
 _MAX_SPELLED_OUT: Final = 3
 """With more nodes than this, commands are printed only for the first node."""
 
 
-def drain_command(nodes: Sequence[str], options: DrainOptions) -> str:
+def drain_command(nodes: Sequence[str], options: DrainOptions) -> CommandLine:
     """Return the command that drains the nodes with these options."""
     return kubectl("drain", *nodes, *sorted(options.flags))
 

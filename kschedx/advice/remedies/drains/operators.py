@@ -16,6 +16,9 @@ from kschedx.advice.kubectl.diffs import field_diff
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.cluster.command_line import (
+    CommandLine,
+)
 from kschedx.model.cluster.operators import OperatorResource, operator_of_pod
 from kschedx.model.cluster.printed_commands import kubectl, log_command
 from kschedx.model.ecosystem.operator_budgets import UNSIMULATED_OPERATORS, UnsimulatedOperator
@@ -69,7 +72,7 @@ def unsimulated_operator_steps(simulated: SimulatedMaintenance) -> Iterator[Manu
         return
 
 
-def _cordon_command(live: LivePod, simulated: SimulatedMaintenance) -> str:
+def _cordon_command(live: LivePod, simulated: SimulatedMaintenance) -> CommandLine:
     """Return the command that cordons the pod's node; "" if the real node needs no cordon.
 
     That is so if it is cordoned already, or exists only in the simulation.

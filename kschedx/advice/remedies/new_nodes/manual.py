@@ -14,6 +14,7 @@ from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.autoscaler import status_command
 from kschedx.advice.edits.cloud_pools import (
     CloudPool,
+    cloud_command,
     cloud_names_of_node,
     cluster_names,
     lookup_rows,
@@ -45,6 +46,9 @@ from kschedx.model.api.karpenter import NodePool
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, MEMORY, PODS
 from kschedx.model.api.selectors import IN
+from kschedx.model.cluster.command_line import (
+    CommandLine,
+)
 from kschedx.model.cluster.managed_by import managed_by
 from kschedx.model.cluster.needs import RETRY_SECONDS
 from kschedx.model.cluster.node_kinds import is_one_computer
@@ -58,7 +62,6 @@ from kschedx.model.ecosystem.clouds import (
     FIRST_GROUP_LOOKUPS,
     GLOBAL_QUOTA_SUFFIX,
     NEW_POOL,
-    cloud_command,
     cloud_of,
     safe_names,
 )
@@ -87,7 +90,12 @@ def larger_machine_steps(evidence: Evidence) -> Iterator[ManualStep]:
             (Row(Label.HARM, "usually restarts the cluster"),),
             result="the node has more room for the pod",
             remedy=RemedyKind.ADD_MACHINES,
-        ).with_check(Check("docker info", "CPUs and Total Memory, if Docker runs the cluster"))
+        ).with_check(
+            Check(
+                CommandLine.of("docker", "info"),
+                "CPUs and Total Memory, if Docker runs the cluster",
+            )
+        )
 
 
 def node_group_steps(evidence: Evidence, proposer: Proposer) -> Iterator[ManualStep]:
@@ -248,7 +256,7 @@ def _diff_for_reason(
             node_class = pool.spec.template.spec.node_class_ref
             name = f"{node_class.kind} {node_class.name}"
             diff = field_diff(name, "spec.subnetSelectorTerms", [], [{"id": _SUBNET_PLACEHOLDER}])
-            notes += lookup_rows(AWS, _SUBNET_PLACEHOLDER, cluster_names(AWS, evidence.cluster))
+            notes += lookup_rows(AWS, [_SUBNET_PLACEHOLDER], cluster_names(AWS, evidence.cluster))
     return diff, notes
 
 
@@ -331,7 +339,7 @@ def with_cloud_quota_advice(
     return replace(
         step,
         command=command,
-        notes=(*step.notes, ask_row, *lookup_rows(cloud, command, values)),
+        notes=(*step.notes, ask_row, *lookup_rows(cloud, command.placeholders, values)),
         action=f"Raise the {cloud.name} {quota}{in_region}{how_far}",
         confirm=cloud_command(cloud.global_quotas if is_global else cloud.quotas, names),
         look_for=f"{new_limit} for that quota" if name else "a quota whose usage is near its limit",

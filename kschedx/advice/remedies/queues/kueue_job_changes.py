@@ -30,6 +30,10 @@ from kschedx.model.api.json_patch import as_document, json_patch
 from kschedx.model.api.optional import QUEUE_LABEL
 from kschedx.model.api.pod import PodTemplate, Toleration
 from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+    CommandLine,
+)
 from kschedx.model.cluster.placement import is_tolerated
 from kschedx.model.cluster.printed_commands import kubectl, patch_command
 from kschedx.model.cluster.references import ObjectIdentity
@@ -57,7 +61,7 @@ def _job_change(
     patch = step.patch if is_suspended_job else ()
     # A Workload without a uid is not in the cluster yet, so there is nothing to run a command on.
     exists = bool(evidence.workload.metadata.uid)
-    command = ""
+    command = NO_COMMAND
     if exists:
         command = patch_command(*owner, patch) if patch else step.command
     step = replace(step, target=ObjectIdentity(*owner), patch=patch, command=command)
@@ -89,7 +93,7 @@ def _job_name(evidence: AdmissionEvidence) -> str:
     return f"{evidence.queued.owner.kind} {evidence.queued.owner.name}"
 
 
-def _queue_command(evidence: AdmissionEvidence, queue_name: str) -> str:
+def _queue_command(evidence: AdmissionEvidence, queue_name: str) -> CommandLine:
     """Return the command that puts the job in another LocalQueue; empty if there is none."""
     queued = evidence.queued
     owner = queued.owner
@@ -99,11 +103,11 @@ def _queue_command(evidence: AdmissionEvidence, queue_name: str) -> str:
         # For such a kind, Kueue's webhook refuses another queue once a pod runs.
         pods = (pod for job in evidence.kueue.index.by_owner[owner] for pod in job.pods)
         if any(pod.spec.node_name for pod in pods):
-            return ""
+            return NO_COMMAND
     elif not queued.api_version and (gated_pod := next(filter(is_gated, queued.pods), None)):
         # Kueue manages the pods themselves. The command relabels only one pod, or one group.
         if len(evidence.siblings) > 1:
-            return ""
+            return NO_COMMAND
         pod_group = gated_pod.labels.get(GROUP_LABEL)
         selection = ("-l", f"{GROUP_LABEL}={pod_group}") if pod_group else (gated_pod.name,)
         return kubectl("label", "pods", *selection, *label_arguments)

@@ -270,9 +270,9 @@ def _creation_step(kind: str, names: Sequence[str], result: str) -> ManualStep:
     ).with_check(checks.get(f"{kind.lower()}.kueue.x-k8s.io", "-o", "yaml", look_for="one to copy"))
 
 
-def _kubectl_step(action: str, *command: str, look_for: str = "") -> ManualStep:
+def _kubectl_step(action: str, *arguments: str, look_for: str = "") -> ManualStep:
     """Return advice that only reads, with the arguments of its kubectl command."""
-    confirm = kubectl(*command)
+    confirm = kubectl(*arguments)
     return ManualStep(action, confirm=confirm, look_for=look_for, changes=False, is_guess=True)
 
 

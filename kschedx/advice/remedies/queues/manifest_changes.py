@@ -18,6 +18,9 @@ from kschedx.model.api.core import Namespace
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import LabelSelector, LabelSelectorRequirement
 from kschedx.model.api.pod import PodSpec
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+)
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.model.ecosystem.kueue_integrations import COUNT_FIELDS, KUBEFLOW_ROLES
@@ -79,7 +82,7 @@ def manage_namespace_step(action: str, selector: LabelSelector, namespace: Names
         for rule in (*exact_rules, *rules)
         if rule.key != _NAME_LABEL and not _matches(rule, namespace.metadata.labels)
     ]
-    command = ""
+    command = NO_COMMAND
     if label_arguments:
         command = kubectl("label", "namespace", name, *label_arguments, "--overwrite")
     return ManualStep(

@@ -16,6 +16,9 @@ from kschedx.model.api.storage import (
 )
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.claims import storage_bytes, storage_class_name
+from kschedx.model.cluster.command_line import (
+    CommandLine,
+)
 from kschedx.model.cluster.printed_commands import compact_json, kubectl
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -24,7 +27,7 @@ class ClaimExpansionPlan(NamedTuple):
     """The commands that give the existing claims their new size, and notes on them for the user."""
 
     rows: tuple[Row, ...] = ()
-    commands: tuple[str, ...] = ()
+    commands: tuple[CommandLine, ...] = ()
 
 
 _NEVER_SHRINKS: Final = Row(Label.HARM, "an expanded volume cannot shrink again")

@@ -18,6 +18,9 @@ from kschedx.advice.fix import Fix
 from kschedx.base.record import replace
 from kschedx.diagnosis.rows.effects import HEADINGS, EffectLine, EffectTable
 from kschedx.diagnosis.rows.row import Label, Row, Usage
+from kschedx.model.cluster.command_line import (
+    CommandLine,
+)
 from kschedx.model.cluster.printed_commands import with_source_options
 from kschedx.output.render.text.page import PIPE_WIDTH, Page, Style
 from kschedx.output.reports.cards.card import Card, CardEntry, NextQuestion, TimelineEvent, WhatToDo
@@ -164,7 +167,9 @@ def _styled_verbatim_line(line: str, row: Row, page: Page) -> tuple[str, str]:
     """
     if row.label is Label.IN_GIT:
         return line, _DIFF_STYLES.get(line[:1], "")
-    return with_source_options(line, page.style.arguments), ""
+    if isinstance(line, CommandLine):
+        return with_source_options(line, page.style.arguments), ""
+    return line, ""
 
 
 def _usage_bar(usage: Usage) -> str:

@@ -10,8 +10,10 @@ from itertools import groupby
 from typing import Final
 
 from kschedx.advice.fix import Fix
-from kschedx.advice.kubectl.shell import script_lines
 from kschedx.diagnosis.rows.row import Label
+from kschedx.model.cluster.command_line import (
+    CommandLine,
+)
 from kschedx.model.cluster.printed_commands import with_source_options
 from kschedx.output.render.text.page import PIPE_WIDTH, wrap
 
@@ -33,7 +35,7 @@ def render_fix(fix: Fix, arguments: Sequence[str] = ()) -> str:
     confirm_commands = (with_source_options(command, arguments) for command in fix.confirm_commands)
     lines = [*(f"# {line}" for line in comments), *confirm_commands]
     for command in fix.script:
-        lines += [command] if command.startswith("#") else script_lines(command)
+        lines += command.script_lines() if isinstance(command, CommandLine) else [command]
     return "\n".join(lines) + "\n"
 
 

@@ -13,6 +13,7 @@ from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.cluster.printed_commands import with_source_options
 from kschedx.output.reports.explanation import Explanation
 from tests.builders import node, pod, snapshot
+from tests.command_lines import command_line
 from tests.diagnosis.explain.cards import parts_of
 from tests.diagnosis.explain.diagnoses.placed_pods import (
     OLD,
@@ -208,4 +209,4 @@ def test_deleting_a_dead_node_is_offered_for_a_daemon(kind: str, ready: str, off
 def test_a_suggested_question_reads_the_same_cluster(command: str, expected: str) -> None:
     arguments = ("why", "c/d", "-f", "my file", "--details", "--context=prod")
 
-    assert with_source_options(command, arguments) == expected
+    assert with_source_options(command_line(command), arguments) == expected

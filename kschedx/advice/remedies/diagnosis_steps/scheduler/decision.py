@@ -75,6 +75,9 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.event import Event
 from kschedx.model.api.pod import MIRROR_POD_ANNOTATION, Pod
 from kschedx.model.api.quantity import scheduler_amount
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+)
 from kschedx.model.cluster.events import events_of
 from kschedx.model.cluster.kube_gangs import gang_of
 from kschedx.model.cluster.node_kinds import is_serverless
@@ -268,7 +271,7 @@ def gated_steps(diagnosis: Gated, evidence: Evidence) -> Iterator[ManualStep]:
             remedy=RemedyKind.CORRECT_VALUE,
             look_for="QUEUE: one of these",
             # A pod without a controller is labelled directly. Otherwise its template has to change.
-            command="" if pod.metadata.controller else command,
+            command=NO_COMMAND if pod.metadata.controller else command,
             diff=diff if pod.metadata.controller else None,
         )
     elif gate is not None and gate.objects:  # the resource whose status says what it waits for
@@ -359,7 +362,7 @@ def _stay_on_fargate_step(diagnosis: FargateRefuses, evidence: Evidence) -> Manu
     result = "the pod can stay on Fargate"
     step = ManualStep(capitalized(action), notes, result=result, in_template=in_template)
     if codes == ("other",):  # kschedx does not know Fargate's objection
-        step = reading_step(step.action, "", NO_FIX)
+        step = reading_step(step.action, NO_COMMAND, NO_FIX)
     if codes == ("size",) and (max_amounts := _exceeded_fargate_limits(evidence)):
         return with_lower_requests(step, max_amounts, evidence)
 

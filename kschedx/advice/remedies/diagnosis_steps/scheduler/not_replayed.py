@@ -39,6 +39,10 @@ from kschedx.diagnosis.explain.diagnoses.storage.shown_claims import (
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
 from kschedx.model.cluster.claims import volume_class
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+    CommandLine,
+)
 from kschedx.model.cluster.events import events_of
 from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.model.ecosystem.scheduler_advice import (
@@ -84,7 +88,7 @@ def nodes_not_read_steps(diagnosis: NodesNotRead, evidence: Evidence) -> Iterato
     look_for = "the nodes that take your pods, and pods that can go"
     list_pods = checks.get("pods", "-n", evidence.pod.namespace, "-o", "wide", look_for=look_for)
     for step in steps:
-        is_namespaced = " -n " in step.confirm
+        is_namespaced = "-n" in step.confirm.arguments
         yield step if is_namespaced else step.with_check(list_pods)
 
 
@@ -159,7 +163,7 @@ def steps_for_shown_state(state: ShownState, evidence: Evidence) -> Iterator[Man
             )
 
 
-def _show_field_command(evidence: Evidence, path: str) -> str:
+def _show_field_command(evidence: Evidence, path: str) -> CommandLine:
     """Return the command that prints one field of the pod, such as "spec.schedulerName"."""
     pod = evidence.pod
     return kubectl("get", "pod", pod.name, "-n", pod.namespace, "-o", f"jsonpath={{.{path}}}")
@@ -203,7 +207,7 @@ def _claim_steps(
 def _class_step(action: str, snapshot: Snapshot) -> ManualStep:
     """Return advice on StorageClasses, with a command that lists them unless the input has them."""
     has_classes = snapshot.all(StorageClass) or snapshot.read(StorageClass)
-    command = "" if has_classes else kubectl("get", "sc")
+    command = NO_COMMAND if has_classes else kubectl("get", "sc")
     step = reading_step(action, command, look_for="the classes that exist, and the default")
     return replace(step, result=CLAIM_GETS_VOLUME)
 
@@ -231,7 +235,7 @@ def _volume_steps(claim: PersistentVolumeClaim, evidence: Evidence) -> Iterator[
         if has_one_difference and volume.status.phase == "Released":
             yield replace(
                 reuse_released_volume_step(volume),
-                command="",
+                command=NO_COMMAND,
                 changes=False,
                 remedy=RemedyKind.CORRECT_VALUE,
             )

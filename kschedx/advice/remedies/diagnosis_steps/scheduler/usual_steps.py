@@ -20,6 +20,10 @@ from kschedx.diagnosis.explain.diagnoses.scheduler.recorded_reasons import (
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.reported.recorded import RecordedMessage
 from kschedx.model.api.node import UNSCHEDULABLE, Node
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+    CommandLine,
+)
 from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.model.ecosystem.scheduler_advice import (
     CORDON_REASON,
@@ -118,7 +122,7 @@ def _step_for_reason(
     return step if usual.only_reads else replace(step, result="the pod may then get a node")
 
 
-def _check_command(arguments: list[str], evidence: Evidence) -> str:
+def _check_command(arguments: list[str], evidence: Evidence) -> CommandLine:
     """Return the kubectl command with these arguments, such as ["get", "pvc"], for the pod.
 
     Return "" if kschedx does not know that kind, or if the command shows nodes that the input has.
@@ -128,7 +132,7 @@ def _check_command(arguments: list[str], evidence: Evidence) -> str:
     kind = find_kind(arguments[1] if len(arguments) > 1 else "")
     has_nodes = snapshot.all(Node) and unknown.TAINTS not in snapshot.unknown_fields_in(Node)
     if kind is None or (kind.type is Node and has_nodes):
-        return ""
+        return NO_COMMAND
     # If the input does not name the pod, its namespace "default" is only a guess.
     is_namespace_guessed = pod.key == f"default/{unknown.UNNAMED}"
     if kind.namespaced and not is_namespace_guessed and checks.ALL_NAMESPACES_FLAG not in arguments:

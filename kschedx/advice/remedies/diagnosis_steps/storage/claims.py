@@ -27,6 +27,9 @@ from kschedx.diagnosis.explain.diagnoses.storage.claims import (
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.storage import PersistentVolumeClaim
+from kschedx.model.cluster.command_line import (
+    CommandLine,
+)
 from kschedx.model.cluster.printed_commands import kubectl
 
 NO_DATA_YET: Final = Row(Label.NOTE, "the claim has no data yet")
@@ -50,7 +53,7 @@ class ClaimProposer(Proposer):
         return CopyStorageClass in map(type, edits) or super().allows(edits)
 
     @property
-    def describe_claim_command(self) -> str:
+    def describe_claim_command(self) -> CommandLine:
         """The command that shows the claim with its events."""
         namespace = self.diagnosis.claim.partition("/")[0]
         return kubectl("describe", "pvc", self.diagnosis.name, "-n", namespace)

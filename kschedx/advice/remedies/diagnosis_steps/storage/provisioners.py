@@ -44,6 +44,10 @@ from kschedx.model.api.storage import (
 from kschedx.model.cluster.claims import (
     storage_class_name,
 )
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
+    CommandLine,
+)
 from kschedx.model.cluster.needs import NeedKind
 from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.model.cluster.storage_classes import (
@@ -58,7 +62,9 @@ from kschedx.model.ecosystem.storage_drivers import BUILT_IN_SUCCESSORS
 from kschedx.model.snapshot.custom_resources import value_at
 
 
-def install_driver_step(driver: str, evidence: Evidence, confirm: str = "") -> ManualStep:
+def install_driver_step(
+    driver: str, evidence: Evidence, confirm: CommandLine = NO_COMMAND
+) -> ManualStep:
     """Return advice for a CSI driver that no node has registered, usually to install it.
 
     `confirm` is the command that shows the claim's events. Without it, the step lists the drivers.

@@ -43,13 +43,12 @@ from kschedx.diagnosis.explain.forecasts.outlook import controller_need
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.claims import volume_of
-from kschedx.model.cluster.placement import HOSTNAME
-from kschedx.model.cluster.printed_commands import (
-    compact_json,
-    delete_command,
+from kschedx.model.cluster.command_line import (
+    NO_COMMAND,
     join_commands,
-    kubectl,
 )
+from kschedx.model.cluster.placement import HOSTNAME
+from kschedx.model.cluster.printed_commands import compact_json, delete_command, kubectl
 
 
 class ClaimMissingProposer(ClassProposer):
@@ -246,7 +245,7 @@ class VolumeLostProposer(ClaimProposer):
             diff = None
         else:
             action = f"Create PersistentVolume {volume} again, if its disk still exists"
-            command = ""
+            command = NO_COMMAND
             diff = create_volume_step(claim).diff
         step = ManualStep(
             action,

@@ -25,9 +25,13 @@ from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.core import Service
 from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.command_line import (
+    CommandLine,
+    join_commands,
+)
 from kschedx.model.cluster.events import ReportedMessage
 from kschedx.model.cluster.needs import Need
-from kschedx.model.cluster.printed_commands import compact_json, join_commands, kubectl
+from kschedx.model.cluster.printed_commands import compact_json, kubectl
 from kschedx.model.cluster.webhooks import (
     ConfiguredWebhook,
     service_pods,
@@ -120,7 +124,7 @@ def _group_by_configuration(webhooks: Sequence[ConfiguredWebhook]) -> _Configura
     return configurations
 
 
-def _ignore_failure_commands(configurations: _Configurations) -> Iterator[str]:
+def _ignore_failure_commands(configurations: _Configurations) -> Iterator[CommandLine]:
     """Yield a command for each configuration, which sets its webhooks' failurePolicy to Ignore."""
     for kind_and_name, webhook_names in configurations.items():
         webhooks = [{"name": name, "failurePolicy": "Ignore"} for name in webhook_names]

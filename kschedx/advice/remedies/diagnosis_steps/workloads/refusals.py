@@ -60,6 +60,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, format_exact, unbounded_amount
 from kschedx.model.api.release import Release
 from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.command_line import join_commands
 from kschedx.model.cluster.named_objects import NO_SERVICE_ACCOUNT, names_by_refusal_code
 from kschedx.model.cluster.ownership import pods_of
 from kschedx.model.cluster.pod_creation import (
@@ -68,7 +69,7 @@ from kschedx.model.cluster.pod_creation import (
     ResourceRefusal,
     SecurityRefusal,
 )
-from kschedx.model.cluster.printed_commands import join_commands, kubectl, replace_command
+from kschedx.model.cluster.printed_commands import kubectl, replace_command
 from kschedx.model.cluster.quotas import REPLICA_SETS, QuotaRefusal, counted_resource
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.reported_refusals import level_that_accepts
