@@ -29,7 +29,6 @@ from kschedx.advice.remedies.diagnosis_steps.common_steps import (
     edit_step,
     wait_step,
 )
-from kschedx.advice.remedies.diagnosis_steps.daemon_nodes import step_to_run_agent_on_node
 from kschedx.advice.remedies.diagnosis_steps.own_spec import higher_memory_limit_diff
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
 from kschedx.advice.remedies.diagnosis_steps.table import proposer_for
@@ -376,8 +375,10 @@ def _provide_pod_step(actor: Actor, program: Program, facts: LeadFacts) -> Manua
                 edits=(edit,),
                 remedy=RemedyKind.CORRECT_VALUE,
             )
+        from kschedx.advice.remedies.diagnosis_steps import daemon_nodes  # few answers need it
+
         _, action = exclusion
-        return step_to_run_agent_on_node(action, workload, node)
+        return daemon_nodes.step_to_run_agent_on_node(action, workload, node)
 
     # The actor's workload has a diagnosis of its own, which says why it has no pod.
     if facts.followed and (deeper_steps := Proposals(facts.followed).manual_steps):
