@@ -160,9 +160,9 @@ def unkept(asked: Asked) -> Iterator[str]:
         name = f"{asked.case['id']}: {fix.message}"
         verdict = _verdict(held, asked.case["pod"])
         got = verdict.get("nominated") if fix.trial.evicts else verdict.get("selected")
-        is_one_of_them = MovePod.code in fix.codes and {*fix.nodes} <= {*(got or ())}
-        if sorted(got or ()) != sorted(fix.nodes) and not is_one_of_them:
-            yield f"{name} -> {fix.nodes}, not {got}"
+        is_one_of_them = MovePod.code in fix.codes and {*fix.trial.nodes} <= {*(got or ())}
+        if sorted(got or ()) != sorted(fix.trial.nodes) and not is_one_of_them:
+            yield f"{name} -> {fix.trial.nodes}, not {got}"
 
 
 def _verdict(held: Objects, pod: str) -> Object:
