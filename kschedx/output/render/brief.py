@@ -188,7 +188,9 @@ def _row_to_json(row: Row) -> dict[str, Any]:
 
 def _lines_or_note(lines: Sequence[str]) -> Sequence[str] | str:
     """Return the lines of commands or of a diff in full, or a note if they are too long."""
-    return lines if sum(map(len, lines)) <= _MAX_COMMAND_LENGTH else "too long for this answer"
+    if sum(map(len, lines)) > _MAX_COMMAND_LENGTH:
+        return "too long for this answer"
+    return list(map(str, lines))  # msgspec encodes no subclass of str, such as a CommandLine
 
 
 def _shorten(value: Any, max_length: int) -> Any:
