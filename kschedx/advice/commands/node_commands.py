@@ -192,7 +192,7 @@ def _with_unknown_size(
     elif maximum_option := pool.kind.with_maximum.format(size=_NEW_SIZE):
         size += f". Above the maximum, append {maximum_option}"
     step = pool.add_commands_to(step, (pool.kind.resize,), {"size": _NEW_SIZE})
-    return replace(step, confirm=confirm, look_for=f"{_NEW_SIZE}: {size}")
+    return replace(step, confirm=confirm, look_for=f"{_NEW_SIZE}: {size}", looks_up=_NEW_SIZE)
 
 
 def _zone_rows(

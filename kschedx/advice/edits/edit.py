@@ -130,6 +130,8 @@ class Step(Record):
     """A read-only command with which the user can confirm the cause; usually empty."""
     look_for: str = ""
     """What to look for in the output of `confirm`."""
+    looks_up: str = ""
+    """The placeholder in `command` whose value `confirm` shows, such as "NEW_SIZE"; often empty."""
     is_check_first: bool = False
     """Whether `confirm` helps to decide if the commands should be run at all."""
     hints: tuple[Row, ...] = ()
@@ -165,8 +167,9 @@ class Step(Record):
     @property
     def confirms_first(self) -> bool:
         """Whether `confirm` is run before `command`, as when it shows a placeholder's value."""
-        placeholder = self.look_for.partition(":")[0]  # as in "NEW_SIZE: the node count plus 1"
-        return self.is_check_first or placeholder in self.command.placeholders
+        return self.is_check_first or (
+            bool(self.looks_up) and self.looks_up in self.command.placeholders
+        )
 
     @property
     def only_patches(self) -> bool:

@@ -42,6 +42,8 @@ class ManualStep(Edit):
     """A read-only command with which the user can confirm the cause."""
     look_for: str = ""
     """What to look for in the output of `confirm`, such as "a status other than Running"."""
+    looks_up: str = ""
+    """The placeholder in `command` whose value `confirm` shows, such as "NEW_SIZE"; often empty."""
     diff: Diff | None = None
     """The exact change of a manifest, if no edit makes it."""
     result: str = ""
@@ -116,9 +118,9 @@ class ManualStep(Edit):
     def diff_rows(self) -> tuple[Row, ...]:
         return (self.diff.row,) if self.diff else ()
 
-    def with_check(self, check: Check) -> Self:
-        """Return the step with this read-only command."""
-        return replace(self, confirm=check.command, look_for=check.look_for)
+    def with_check(self, check: Check, looks_up: str = "") -> Self:
+        """Return the step with this read-only command, which may look up a placeholder."""
+        return replace(self, confirm=check.command, look_for=check.look_for, looks_up=looks_up)
 
     def after(self, until: str, command: CommandLine) -> Self:
         """Return the step with a `command` that has to wait for the condition `until`."""
@@ -147,6 +149,7 @@ class ManualStep(Edit):
             command=self.command,
             confirm=self.confirm,
             look_for=self.look_for,
+            looks_up=self.looks_up,
             deleted_pods=self.deleted_pods,
         )
 

@@ -142,6 +142,7 @@ class UndoRollout(Edit):
             command=self.instructions.command,
             confirm=self.instructions.confirm,
             look_for=self.instructions.look_for,
+            looks_up=self.instructions.looks_up,
             result="the pods have the previous template again",
             remedy=self.remedy,
             repairs_cause=is_cause,
@@ -185,6 +186,7 @@ def _with_helm_commands(step: Step, workload: Workload) -> Step:
         command=helm("rollback", release, REVISION_PLACEHOLDER, "-n", namespace),
         confirm=helm("history", release, "-n", namespace),
         look_for=_HOW_TO_CHOOSE_REVISION,
+        looks_up=REVISION_PLACEHOLDER,
     )
 
 

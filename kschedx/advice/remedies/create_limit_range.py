@@ -281,6 +281,7 @@ def _as_manual_step(edit: CreateLimitRange, container_names: list[str]) -> Manua
         command=edit.command,
         confirm=confirm,
         look_for=look_for,
+        looks_up=placeholders[0] if placeholders else "",
         # A controller's retries back off to at most 1,000 seconds.
         result="the controller creates the pods at its next try, within 17m",
         remedy=RemedyKind.CREATE_MISSING,

@@ -141,7 +141,9 @@ class CommandLine(str):
 
         A value from the cluster that is written in the same way counts too.
         """
-        words = (word for argument in self.arguments for word in _IN_CAPITALS.findall(argument))
+        # The titles of a table's columns are in capitals too.
+        values = (value for value in self.arguments if not value.startswith("custom-columns="))
+        words = (word for value in values for word in _IN_CAPITALS.findall(value))
         return frozenset(words) - _CONSTANTS
 
     @property

@@ -51,7 +51,7 @@ def test_other_syntax_gives_no_plain_calls(line, programs):
             """kubectl patch pod a -p '{"protocol":"TCP","memory":"1Gi","value":"gpu-A100"}'""",
             False,
         ),
-        ("kubectl get pods -A", False),
+        ("kubectl get pods -A -o custom-columns=NAME:.metadata.name", False),
     ],
 )
 def test_placeholder_is_a_value_in_capitals_or_an_unknown_name(call, expected):

@@ -375,7 +375,7 @@ def with_pool_maximum_command(step: ManualStep, like: str, evidence: Evidence) -
     )
     look_for = "NEW_MAXIMUM: more than the pool's maxSize"
     step = replace(step, notes=(*step.notes, *filled.hints), command=filled.command)
-    return step.with_check(Check(status_command(evidence.cluster), look_for))
+    return step.with_check(Check(status_command(evidence.cluster), look_for), "NEW_MAXIMUM")
 
 
 def with_new_pool(step: ManualStep, nodes: AddNode, evidence: Evidence) -> ManualStep:

@@ -270,6 +270,7 @@ def gated_steps(diagnosis: Gated, evidence: Evidence) -> Iterator[ManualStep]:
             result=f"{gate.holder} can admit it",
             remedy=RemedyKind.CORRECT_VALUE,
             look_for="QUEUE: one of these",
+            looks_up="QUEUE",
             # A pod without a controller is labelled directly. Otherwise its template has to change.
             command=NO_COMMAND if pod.metadata.controller else command,
             diff=diff if pod.metadata.controller else None,

@@ -219,7 +219,7 @@ class ClassMissingProposer(ClassProposer):
             result=CLAIM_GETS_VOLUME,
             remedy=RemedyKind.CREATE_MISSING,
             is_follow_up=bool(driver_steps),  # it is needed as well as the driver
-        ).with_check(checks.storage_drivers("PROVISIONER: the name of a driver"))
+        ).with_check(checks.storage_drivers("PROVISIONER: the name of a driver"), "PROVISIONER")
         yield create_volume_step(claim)
 
 

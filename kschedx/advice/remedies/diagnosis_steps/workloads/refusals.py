@@ -265,7 +265,9 @@ class NoSecurityConstraintProposer(NoSecurityPolicyProposer):
         harm = Row(
             Label.HARM, f"the command gives every pod of ServiceAccount {account} more rights"
         )
-        step = replace(step, notes=(harm,), look_for="SCC: the strictest that allows the pods")
+        step = replace(
+            step, notes=(harm,), look_for="SCC: the strictest that allows the pods", looks_up="SCC"
+        )
         return step.after("until an administrator agrees that the pods need those fields", command)
 
 
@@ -528,4 +530,5 @@ def permission_step(message: str, namespace: str, owners: str) -> ManualStep:
     look_for = "the role of the quoted user"
     if not match:
         look_for = f"{user}: its account, as system:serviceaccount:NAMESPACE:NAME"
-    return step.with_check(checks.get("clusterrolebindings", "-o", "wide", look_for=look_for))
+    check = checks.get("clusterrolebindings", "-o", "wide", look_for=look_for)
+    return step.with_check(check, looks_up="" if match else user)
