@@ -6,8 +6,8 @@ import shlex
 
 import pytest
 
+from kschedx.advice.edits.cloud_pools import cloud_command
 from kschedx.cli.main import run
-from kschedx.model.ecosystem import clouds
 from kschedx.model.snapshot.live.access import ClusterAccess
 from kschedx.model.snapshot.live.cloud_names import cloud_names
 from kschedx.model.snapshot.live.kubeconfig import ClusterEntry, Kubeconfig, Overrides
@@ -413,7 +413,7 @@ def test_kubeconfig_tells_nothing_of_another_server(tmp_path):
 
 def test_profile_is_named_only_if_there_is_one():
     template = "aws eks x --region {region} --profile {profile}"
-    lines = (clouds.cloud_command(template, names) for names in ({}, {"profile": "a b"}))
+    lines = (cloud_command(template, names) for names in ({}, {"profile": "a b"}))
 
     assert [shlex.split(line)[3:] for line in lines] == [
         ["--region", "REGION"],
