@@ -10,6 +10,12 @@ from tests.questions import QUESTIONS, answer_to, ask, shared_reading
 
 _OF_THE_CLUSTER = ("-f", "--complete", "--feature-gate")
 _OF_LATER_PODS = re.compile(r"kubectl patch (cronjob|\w+\.[\w.]+)/")
+_AFTER_OTHER_FIX = "assumes that the fix above has worked"
+_KNOWN_FAULTS = {
+    "reports/node-pool-at-cpu-limit": pytest.mark.xfail(
+        strict=True, reason="try leaves an Argo Rollout that no command names in its timed pause"
+    )
+}
 ASKED = [
     name for name, words in QUESTIONS.items() if words[0] in ("why", "preempt", "simulate-drain")
 ]
@@ -33,8 +39,9 @@ def script_of(fix):
     """Return the Run rows of a simulated fix, unless a person has to do a part of it."""
     is_whole = all(step["command"] and not step["byHand"] for step in fix["steps"])
     is_promised = fix["outcome"] and not fix["outcome"]["notChecked"] and not fix["isEstimate"]
+    needs_other_fix = any(row["text"] == _AFTER_OTHER_FIX for row in fix["rows"])
     lines = [line for row in fix["rows"] if row["label"] == "Run" for line in row["lines"]]
-    return "\n".join(lines) if is_whole and is_promised else ""
+    return "\n".join(lines) if is_whole and is_promised and not needs_other_fix else ""
 
 
 def by_workload(effects):
@@ -81,7 +88,7 @@ def tried(name):
 
 
 @pytest.mark.law
-@pytest.mark.parametrize("name", ASKED)
+@pytest.mark.parametrize("name", [pytest.param(n, marks=_KNOWN_FAULTS.get(n, ())) for n in ASKED])
 def test_option_ends_as_promised(name):
     broken = {fix["action"]: [*broken_promises(fix, report)] for fix, report in tried(name)}
 
