@@ -346,7 +346,8 @@ QUOTA = {
         (stateful_set("kv", "2", "a"), True),
         (changed(stateful_set("kv", "2", "a"), status={"updateRevision": "kv-new"}), False),
         (stateful_set("kv", "2", "", "a", nodeSelector={"kubernetes.io/os": "linux"}), False),
-        (stateful_set("kv", "2", "a")[-1:], False),  # its controller does not exist
+        # The dump has StatefulSets, but not the pod's own.
+        ([*stateful_set("other", "1"), stateful_set("kv", "2", "a")[-1]], False),
         (job_with(), True),
         (job_with(backoffLimit=0), False),
         ([*deployment("web", "2", "a"), QUOTA], False),

@@ -115,7 +115,9 @@ def _has_missing_controller(view: PodView, movable: MovablePods) -> bool:
     kind = WORKLOADS_BY_NAME[controller.kind]
     snapshot = movable.cluster.snapshot
     key = f"{view.namespace}/{controller.name}"
-    return snapshot.read(kind, view.namespace) and snapshot.get(kind, key) is None
+    # A dump without any object of the kind has left that kind out, even with --complete.
+    was_read = snapshot.read(kind, view.namespace) and bool(snapshot.all(kind))
+    return was_read and snapshot.get(kind, key) is None
 
 
 def _is_terminating(view: PodView, _: MovablePods) -> bool:
