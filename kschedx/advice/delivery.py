@@ -40,6 +40,11 @@ class Delivery(Record):
     def commands(self) -> tuple[CommandLine, ...]:
         return commands(self.steps)
 
+    @property
+    def has_placeholder(self) -> bool:
+        """Whether the user has to fill in a value before a command can be run."""
+        return any(command.has_placeholder for command in self.commands)
+
     def for_manifests(self) -> Self:
         """Return the delivery with diffs instead of patches, for a user who edits manifests."""
         steps = (

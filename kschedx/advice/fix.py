@@ -247,6 +247,12 @@ class Fix(Record):
     def in_doubt(self) -> Self:
         return replace(self, trial=self.trial.in_doubt())
 
+    def refused(self) -> Self:
+        """Return the fix after a refusal of one of its commands, which a placeholder may cause."""
+        return (
+            self if self.delivery.has_placeholder else self.with_trial(proof=Proof.FAILS_AS_PRINTED)
+        )
+
     def with_other_nodes(self, feasible: Sequence[str], pod: Pod, cluster: ClusterView) -> Self:
         """Return the fix with `other_nodes` set, from the `feasible` nodes of the changed pod.
 

@@ -421,6 +421,11 @@ FIX_RULES: Final = (
         recreates_refused_object,
     ),
     FixRule(
+        "fails-as-printed",
+        "One of its commands would be refused, or they do not have the effect of its edits.",
+        lambda candidate, _: candidate.trial.proof is Proof.FAILS_AS_PRINTED,
+    ),
+    FixRule(
         "unknown-field", "A field that the input lacks could defeat it.", _depends_on_unknown_field
     ),
     FixRule(

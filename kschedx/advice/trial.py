@@ -31,6 +31,8 @@ class Proof(enum.Enum):
     """The user's change still has its risk if the events come in another order."""
     DEFEATS_CHANGE = enum.auto()
     """The risk is gone only because the user's change is then refused."""
+    FAILS_AS_PRINTED = enum.auto()
+    """Its edits work, but one of its commands is refused, or they leave the risk of a change."""
     UNTESTED = enum.auto()
     """It cannot be simulated, as the installation of a driver cannot."""
 
@@ -92,6 +94,8 @@ class Trial(Record):
     """What happens in the next rollout or drain after the fix; None if that was not tested."""
     risk_keys: tuple[object, ...] = ()
     """The keys of all risks that the user's script has with the fix."""
+    before_change: tuple[Effect, ...] | None = None
+    """What the fix's commands do to Ready pods before the user's change; None if not simulated."""
     price: Price = Price()
     is_final: bool = False
     """Whether the fix has been assessed for the card. Otherwise, this is the trial of a search."""

@@ -72,7 +72,7 @@ class PriorityTrials(Record, dict=True):
 
     def outcome(self, edit: RaisePriority) -> Outcome | None:
         """Return how far the workload gets with a priority; None if that was not simulated."""
-        return self.outcomes.of((edit,), self.pod) if self.outcomes else None
+        return self.outcomes.with_all_victims((edit,), self.pod) if self.outcomes else None
 
     def lowest_for_whole_workload(self, edits: Sequence[RaisePriority]) -> RaisePriority | None:
         """Return the first of the ascending `edits` that lets the whole workload run, or None."""

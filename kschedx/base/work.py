@@ -86,6 +86,8 @@ class SearchKind(enum.StrEnum):
     NODE_POOL_CHANGES = "node-pool-changes"
     ROLLOUT_OF_FIX = "rollout-of-fix"
     """The simulation of the rollout that a fix would start."""
+    COMMANDS_OF_FIX = "commands-of-fix"
+    """The simulation of the commands of a fix, as they are printed."""
     BLOCKING_BUDGETS = "blocking-budgets"
     """The search for all disruption budgets that stop a drain."""
     FIXES_OF_OVERVIEW = "fixes-of-overview"
@@ -97,6 +99,7 @@ _SHARES: Final = {
     SearchKind.MOVES: 1 / 40,
     SearchKind.NODE_POOL_CHANGES: 1 / 16,
     SearchKind.ROLLOUT_OF_FIX: 1 / 8,
+    SearchKind.COMMANDS_OF_FIX: 1 / 8,
 }
 """The largest fraction of the work limit that all searches of one kind may use together.
 

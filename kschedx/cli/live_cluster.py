@@ -183,14 +183,15 @@ def add_cluster_options(report: Report, sources: Sources) -> Report:
         )
 
     def add_to_row(row: Row) -> Row:
-        if row.label not in (Label.RUN, Label.CHECK):
-            return row
-        lines = []
+        lines: list[str] = []
         for line in row.lines:
-            if not isinstance(line, CommandLine):
+            if isinstance(line, CommandLine):
+                lines.append(line.with_cluster_options(options))
+            elif row.label in (Label.RUN, Label.CHECK):
                 # Without the options, the command would act on the current context.
                 raise TypeError(f"a {row.label} row has a line that is no CommandLine")
-            lines.append(line.with_cluster_options(options))
+            else:
+                lines.append(line)
         return replace(row, lines=tuple(lines))
 
     return replace_parts(replace_parts(report, Step, add_to_step), Row, add_to_row)

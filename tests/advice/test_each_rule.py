@@ -184,6 +184,7 @@ CASES = {
     "whole": Case(cell("try", "lower-quota.cronjob"), "lower-request"),
     "not-provable": Case(pasted("cordoned-1.34.txt"), "label-node", WARNINGS),
     "refused-anew": Case(bare_pod_older_than_its_quota, "lower-request"),
+    "fails-as-printed": Case(lambda: advise(KnownFixes([STRATEGY.refused()])), "set-strategy"),
     "unknown-field": Case(pasted("cordoned-1.34.txt"), "uncordon"),
     "undone-by-helm": Case(
         beside_new_node(STRATEGY.with_delivery(is_undone_by_helm=True)), "set-strategy"

@@ -1,5 +1,6 @@
 """No command deletes what it cannot create again, and `try` reads the commands that recreate."""
 
+import copy
 import json
 import os
 import subprocess
@@ -78,7 +79,9 @@ def test_second_run_after_a_refusal_keeps_the_saved_copy(tmp_path):
 
 
 def test_only_the_ephemeral_claim_of_a_recreated_pod_is_deleted():
-    waiting = bare(volumes=[EPHEMERAL])
+    volume = copy.deepcopy(EPHEMERAL)
+    volume["ephemeral"]["volumeClaimTemplate"]["spec"]["storageClassName"] = "disk"
+    waiting = bare(volumes=[volume])
     claims = [claim(name, "disk", ownerReferences=owned_by(waiting)) for name in ("p-d", "other")]
 
     script = script_of([NODE, storage_class("disk"), waiting, *claims], "p")

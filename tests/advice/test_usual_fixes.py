@@ -81,7 +81,7 @@ def test_stateful_set_is_scaled_only_if_no_running_pod_is_deleted(
         (
             owned_by("ReplicaSet", "web"),
             [node("b")],
-            "evicts the only pod of ReplicaSet web from then on",
+            "evicts the only pod of ReplicaSet web, and it comes back from then on",
         ),
         (owned_by("ReplicaSet", "web"), [], "ReplicaSet web, which ends with no running pod"),
         ({}, [node("b")], "pod web, which has no controller"),

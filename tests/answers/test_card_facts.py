@@ -144,9 +144,12 @@ def test_selected_nodes_with_a_taint_need_a_toleration_or_a_pool_with_the_label(
 def test_preemption_is_left_out_if_the_own_workload_is_in_the_way(avoided, has_row) -> None:
     term = {"topologyKey": ZONE, "labelSelector": {"matchLabels": {"app": avoided}}}
     apart = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
-    web = deployment("web", "1", *(("",) if has_row else ("n1", "")), affinity=apart, priority=9)
+    places = ("",) if has_row else ("n1", "")
+    web = deployment("web", "1", *places, affinity=apart, priority=9, priorityClassName="high")
+    high = {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "value": 9}
+    high["metadata"] = {"name": "high"}
     others = [pod("other", "1", on="n1", priority=9), pod("outranked", "1", on="n1")]
-    found = answer([pool("a"), web, *others], "why deploy/web")
+    found = answer([pool("a"), high, web, *others], "why deploy/web")
 
     assert ("Preemption" in found.screen.rows) is has_row
 

@@ -80,6 +80,11 @@ def commands(steps: Sequence[Step]) -> tuple[CommandLine, ...]:
     return tuple(entry for entry in _commands_and_waits(steps) if isinstance(entry, CommandLine))
 
 
+def command_blocks(steps: Sequence[Step]) -> list[CommandLine]:
+    """Return the command line of each Run row. The user waits between them."""
+    return [block.command for block in _blocks(steps) if block.command]
+
+
 def _blocks(steps: Sequence[Step]) -> list[_Block]:
     """Group consecutive commands, and consecutive waits, without repeating a text in a group."""
     blocks: list[_Block] = []

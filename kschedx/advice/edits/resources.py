@@ -444,7 +444,7 @@ class CapRequest(LowerAmount):
             # Its other container policies are unknown, and a patch might drop them.
             return Step(self.code, self.message, target)
         step = self.patch_step(target, json_patch(vpa, self._with_cap(vpa)))
-        if pod.metadata.controller is None:
+        if pod.metadata.controller is None or pod.key not in cluster.snapshot.all(Pod):
             return step
         # The autoscaler's webhook sets the request when the controller recreates the pod.
         command = join_commands([step.command, delete_command([pod.key])])

@@ -30,6 +30,7 @@ from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.edits.workloads import RaiseQuota, ReduceReplicas, SetStrategy
 from kschedx.advice.fix import Fix
 from kschedx.advice.harm import forbidden_reason
+from kschedx.advice.problem import is_in_rollout
 from kschedx.advice.remedies.diagnosis_steps.proposals import Proposals
 from kschedx.advice.remedies.lower_request import lower_request_without_surge
 from kschedx.advice.remedies.node_search.edit_sets import is_fixable
@@ -175,6 +176,9 @@ class RefusalSolver(Solver[_RefusalEdits]):
         owner = Owner.of(workload)
         competitors = self._competitors
         if isinstance(workload, Rollable):
+            if not workload.replaces_pods and is_in_rollout(workload, snapshot):
+                # With OnDelete, the old pods get the template later. A fix must do for them too.
+                workload = workload.one_pod_at_a_time()
             rollout = Rollout(
                 self._plane, snapshot, [workload], also=competitors, deletes_old_pods=True
             )

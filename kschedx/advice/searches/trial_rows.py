@@ -20,7 +20,8 @@ from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.changes.verdicts.risk import Risk, RiskCode
 from kschedx.changes.verdicts.same_risk import grouped_risks, shared_clause
 from kschedx.diagnosis.rows.effects import effect_workload_name
-from kschedx.diagnosis.rows.outcomes import both_or_all
+from kschedx.diagnosis.rows.losses import loss_rows
+from kschedx.diagnosis.rows.outcomes import Dip, both_or_all
 from kschedx.diagnosis.rows.row import Label, Row, result_row
 
 _MAX_HARM_ROWS: Final = 2
@@ -113,8 +114,8 @@ def added_harm_rows(
 def early_rollout_rows(fix: Fix, tried: SimulatedEdits, wording: Wording) -> Iterator[Row]:
     """Yield rows on the rollout that a fix starts if it patches a template before the change.
 
-    The simulation makes the edits a part of the user's change, and so has only one rollout. The
-    printed patch does not wait for that change.
+    The printed patch does not wait for that change. The drop in Ready pods is that of the fix's
+    commands, or else the one that the workload's strategy allows.
     """
     patched = [step.edit for step in fix.steps if step.command and isinstance(step.edit, PodEdit)]
     stored = tried.goal.workload_before(tried.owner)
@@ -128,12 +129,21 @@ def early_rollout_rows(fix: Fix, tried: SimulatedEdits, wording: Wording) -> Ite
     restart = estimate_restart(fix.edits, replace(wording, cluster=cluster))
     if not restart.starts_rollout:
         return
-    rows = [Row(Label.HARM, "the patch starts a rollout at once, before your change")]
-    if restart.dip and not fix.trial.price.dips:
-        rows.append(restart.dip.row)
-    if restart.dip and not restart.dip.lowest and has_own_rollout:
-        rows.append(Row(Label.NOTE, "to be down only once, make this edit a part of your change"))
-    yield from rows
+    dip = restart.dip
+    if (effects := fix.trial.before_change) is not None:
+        own = (effect for effect in effects if effect.owner == tried.owner and effect.dips)
+        dip = next((Dip.in_rollout_of(effect, wording) for effect in own), None)
+    yield Row(Label.HARM, "the patch starts a rollout at once, before your change")
+    if dip and not fix.trial.price.dips:
+        yield dip.row
+    if dip and not dip.lowest and has_own_rollout:
+        yield Row(Label.NOTE, "to be down only once, make this edit a part of your change")
+    # The rows on the change itself have the workloads that it harms too.
+    named = {effect.owner for effect in tried.outcome.effects if effect.dips}
+    others = [
+        effect for effect in effects or () if effect.is_bystander and effect.owner not in named
+    ]
+    yield from loss_rows(others, wording, prefix="in that rollout, ")
 
 
 def _is_remainder_of_loss(risk: Risk, goal: GoalSearch) -> bool:

@@ -30,7 +30,7 @@ from kschedx.advice.edits.drains import (
     SetOperatorField,
 )
 from kschedx.advice.edits.edit import Edits, PodEdit, Step, Wording, apply_to_workload
-from kschedx.advice.edits.manual import waiting_step
+from kschedx.advice.edits.manual import APPLY_MANIFESTS_STEP, waiting_step
 from kschedx.advice.edits.moves import HoldPods, MovePod
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.fix import Fix, FixContext
@@ -78,14 +78,9 @@ _LONG_SECONDS: Final = 120
 """A fix states a drain's duration above this only if it can say where the time comes from."""
 _RISKS_IN_OUTCOME: Final = (RiskCode.LOSS, RiskCode.OUTAGE, RiskCode.PREEMPTION, RiskCode.DATA_LOSS)
 """The risks that the rows on the outcome of a stuck rollout or drain report anyway."""
-_NOT_NEEDED_BY_NEW_PODS: Final = (
-    AddDrainOptions,
-    BeforeDrain,
-    BudgetEdit,
-    OneNodeAtATime,
-    OrderNodes,
-    SetOperatorField,
-)
+_OF_THE_DRAIN_ITSELF: Final = (AddDrainOptions, OneNodeAtATime, OrderNodes)
+"""The edits that change how the user drains, and not the cluster."""
+_NOT_NEEDED_BY_NEW_PODS: Final = (*_OF_THE_DRAIN_ITSELF, BeforeDrain, BudgetEdit, SetOperatorField)
 """The edits for a drain that no new pod needs in order to start."""
 _MAKE_CHANGE: Final = waiting_step("make the change", "until you have made the change")
 
@@ -131,9 +126,23 @@ class WithChange(FixContext):
         return fix.with_steps((*fix.steps, *_wait_for_rollout(fix, self.tried)))
 
     def assess(self, fix: Fix) -> Fix:
-        if fix.solves_problem and not self.tried.holds_in_all_orders:
+        tried = self.tried
+        if self._is_made_before_change(fix):
+            from kschedx.advice.trials.before_change import assess_before_change  # rarely needed
+
+            fix, tried = assess_before_change(fix, tried, self._pod)
+        if fix.solves_problem and not tried.holds_in_all_orders:
             return fix.with_trial(proof=Proof.DEPENDS_ON_ORDER)
         return fix
+
+    def _is_made_before_change(self, fix: Fix) -> bool:
+        """Return whether the fix has commands, after which the user's change stays as it is."""
+        if self.tried.goal.drain:
+            alters_change = any(isinstance(edit, _OF_THE_DRAIN_ITSELF) for edit in self._edits)
+        else:
+            alters_change = self.tried.proposed.scenario is not None or self._is_in_manifest
+        follows_change = _MAKE_CHANGE in fix.steps or APPLY_MANIFESTS_STEP in fix.steps
+        return bool(fix.commands) and not (alters_change or follows_change)
 
     def _dips_with_change(self, estimated: tuple[Dip, ...]) -> tuple[Dip, ...]:
         """Correct the dips that were estimated for the workload as it is before the change."""

@@ -539,6 +539,9 @@ class SimulatedEdits(Record, dict=True):
         if self.rollout is not None:
             outcome = workload_outcome(self.rollout.worst, before)
             outcome = replace(outcome, replaces_pods=outcome.replaces_pods or not outcome.waiting)
+            if self.preparation:
+                earlier = (replace(each, is_subject=False) for each in self.preparation.effects)
+                outcome = replace(outcome, effects=worst_per_workload((*outcome.effects, *earlier)))
             failing_pods = before.unready.failing_pods_of(self.owner)
         elif self.drain is not None and self.goal.drain is not None:
             if edits:

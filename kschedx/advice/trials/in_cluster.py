@@ -2,12 +2,13 @@
 
 from kschedx.advice.deliver import deliver
 from kschedx.advice.edits.edit import Wording
-from kschedx.advice.fix import Fix, FixContext
+from kschedx.advice.fix import Fix, FixContext, Relation
 from kschedx.advice.prices import with_price
 from kschedx.advice.repetition import Repetition
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.wording.fixes import describe_fix
 from kschedx.base.record import replace
+from kschedx.diagnosis.rows.outcomes import Dip
 
 
 class InCluster(FixContext):
@@ -20,6 +21,18 @@ class InCluster(FixContext):
 
     def deliver(self, fix: Fix) -> Fix:
         return deliver(with_price(fix, self.wording), self.wording)
+
+    def assess(self, fix: Fix) -> Fix:
+        # A follow-up works only after the fix before it, and pasted output has no controllers.
+        stands_alone = fix.is_simulated and fix.relation is not Relation.FOLLOW_UP
+        if self.outcomes is None or not stands_alone or self.wording.cluster.snapshot.unknown:
+            return fix
+        tested = self.outcomes.assessed(fix, self.wording.pod)
+        outcome = tested.outcome
+        if outcome is None or outcome is fix.outcome:
+            return tested
+        dips = tuple(Dip.all_of(outcome, self.wording, self.wording.baseline))
+        return with_price(tested.with_price(dips=dips), self.wording)
 
     def repeat(self, fix: Fix) -> Repetition | None:
         return self.outcomes.repeat(fix.edits, self.wording.pod) if self.outcomes else None

@@ -8,7 +8,7 @@ most of them give up when the command has reached its limit of work.
 
 from collections.abc import Sequence
 from itertools import dropwhile
-from typing import Any, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from kschedx.advice.commands.edit_steps import pods_to_recreate
 from kschedx.advice.edits.added_nodes import AddNode
@@ -21,6 +21,7 @@ from kschedx.advice.edits.workloads import NEXT_ROLLOUT_NOTE, ScaleDown
 from kschedx.advice.fix import Fix
 from kschedx.advice.problem import is_in_rollout
 from kschedx.advice.repetition import Repetition
+from kschedx.advice.trial import Proof
 from kschedx.advice.trials.amounts import find_lasting_cut, minimize_amounts
 from kschedx.advice.trials.request_limits import MAX_WORK_OF_TRIAL, highest_request_rows
 from kschedx.base.caching import cached_for_last
@@ -41,6 +42,9 @@ from kschedx.replay.simulate.experiment import LACKING_STOP_CODES, Experiment, W
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.pod_limit import MAX_PODS_PER_CONTROLLER
+
+if TYPE_CHECKING:
+    from kschedx.advice.trials.as_printed import CommandsRun
 
 _Key = tuple[str, Edits]
 """A pod's "namespace/name", and the edits that are simulated for its workload."""
@@ -94,7 +98,7 @@ class OutcomeSimulator:
             # This None stays if the `with` block is left early, at the work limit.
             self._known[key] = None
             with Allowance(SearchKind.ROLLOUT_OF_FIX):
-                experiment = self._experiment(edits, pod)
+                experiment = replace(self._experiment(edits, pod), samples_victims=False)
                 outcome = _run_experiment(experiment, edits, wanted)
                 self._known[key] = outcome
                 if not wanted.includes(outcome):
@@ -163,6 +167,62 @@ class OutcomeSimulator:
     def tested(self, fix: Fix, pod: Pod, wanted: WantedOutcome = WantedOutcome.ANY) -> Fix:
         """Return the fix with its outcome."""
         return fix.with_outcome(self.of(fix.edits, pod, wanted))
+
+    def with_all_victims(self, edits: Edits, pod: Pod) -> Outcome | None:
+        """Like `of`, but if pods are preempted, sample the chance that decides which ones."""
+        outcome = self.of(edits, pod)
+        if edits and outcome and outcome.harm.most:
+            with Allowance(SearchKind.ROLLOUT_OF_FIX):
+                sampled = _run_experiment(self._experiment(edits, pod), edits, WantedOutcome.ANY)
+                return replace(sampled, next_rollout=outcome.next_rollout)
+        return outcome
+
+    def assessed(self, fix: Fix, pod: Pod) -> Fix:
+        """Return a delivered fix with the outcome of its commands, in place of that of its edits.
+
+        If the commands cannot be simulated, the outcome of the edits is completed instead.
+        """
+        from kschedx.advice.trials.as_printed import CommandsRun  # only a card's fixes need it
+
+        of_edits = fix.outcome
+        outcome = None
+        owner = self._waiting.experiment(pod).owner
+        with Allowance(SearchKind.COMMANDS_OF_FIX):
+            run = CommandsRun.of(fix.steps, pod, self.cluster, self.control_plane, owner)
+            if run and run.is_refused:
+                return fix.refused()
+            if run and run.is_conclusive and of_edits and not of_edits.queue:
+                outcome = self._outcome_of_commands(run, fix.edits, pod, of_edits)
+        if of_edits is None:
+            return fix
+        if outcome is None and of_edits is self._known.get((pod.key, fix.edits)):
+            outcome = self.with_all_victims(fix.edits, pod)
+        if outcome is None or outcome is of_edits:
+            return fix
+        tested = fix.with_outcome(outcome)
+        # A remedy may have had a doubt that no simulation shows.
+        return tested if fix.trial.proof is Proof.of(of_edits) else tested.in_doubt()
+
+    def _outcome_of_commands(
+        self, run: "CommandsRun", edits: Edits, pod: Pod, of_edits: Outcome
+    ) -> Outcome | None:
+        """Return how far the workload gets in the run; None if `of_edits` knows more about that."""
+        experiment = self._experiment(edits, pod)
+        outcome = run.outcome(experiment.owner, edits)
+        if outcome is None or outcome.not_checked:
+            return None
+        if outcome.reaches_goal:
+            outcome = _failure_of_other_replicas(experiment) or outcome
+        # The trial of the edits also lets other waiting pods come first, or last.
+        if not of_edits.reaches_goal and (outcome.reaches_goal or of_edits.may_fail):
+            return None
+        return replace(
+            outcome,
+            # The run does not tell these pods from those that get a node anyway.
+            others_placed=tuple(filter(run.gets_node, of_edits.others_placed)),
+            replaces_pods=of_edits.replaces_pods,
+            next_rollout=of_edits.next_rollout,
+        )
 
     def with_least_amounts(
         self,

@@ -175,8 +175,7 @@ def _pods_were_not_created(wording: Wording) -> bool:
 def _harm_rows(outcome: Outcome, wording: Wording) -> Iterator[Row]:
     """Yield the fix's costs: fewer Ready pods, evictions, Pending pods and stuck rollouts."""
     baseline = wording.baseline
-    if dip := Dip.of(outcome, wording, baseline):
-        yield dip.row
+    yield from (dip.row for dip in Dip.all_of(outcome, wording, baseline))
     if outcome.victims and baseline and baseline.harm.summary_key == outcome.harm.summary_key:
         yield Row(Label.NOTE, f"still {all_victims(outcome, wording)}, as without this fix")
     else:

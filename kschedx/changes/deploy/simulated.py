@@ -14,7 +14,14 @@ from operator import attrgetter
 from typing import Any, Final, Self
 
 from kschedx.base.record import Record, cached_property, replace
-from kschedx.changes.deploy.commands import Command, DeleteObjects, DrainNodes, Sleep, StoreObjects
+from kschedx.changes.deploy.commands import (
+    Command,
+    CommandRunner,
+    DeleteObjects,
+    DrainNodes,
+    Sleep,
+    StoreObjects,
+)
 from kschedx.changes.deploy.kubectl.reader import Script
 from kschedx.changes.deploy.selection import Selection
 from kschedx.changes.deploy.steps import CommandEnd, RunScript, ScriptEnd
@@ -64,6 +71,8 @@ class ScriptRun(Scenario):
     """Further steps of the simulation, which come before the script."""
     later: tuple[Step, ...] = ()
     """Further steps of the simulation, which come once the script's new pods have settled."""
+    watched: frozenset[Owner] = frozenset()
+    """The workloads whose fate is asked about, although no command may touch them."""
 
     @classmethod
     def of(
@@ -95,6 +104,23 @@ class ScriptRun(Scenario):
         timing = self.conditions.timing.less_favourable
         return replace(self, conditions=replace(self.conditions, timing=timing))
 
+    def preceded_by(self, other: ScriptRun, seconds: int) -> Self:
+        """Return the script with the commands of `other` before it, and a pause between them.
+
+        The cluster is that of `other`.
+        """
+        first, second = other.step.script, self.step.script
+
+        def expand(runner: CommandRunner) -> None:
+            assert first.expand is not None
+            assert second.expand is not None
+            first.expand(runner)
+            runner.run(Sleep(line=first.commands[-1].line, verb="sleep", seconds=seconds))
+            second.expand(runner)
+
+        both = replace(second, commands=(*first.commands, *second.commands), expand=expand)
+        return replace(self.with_step(script=both), snapshot=other.snapshot)
+
     def followed_by_store(self, items: Sequence[Object]) -> Self:
         """Return the script with one more command, which stores these objects."""
         store = StoreObjects(line=self.step.script.commands[-1].line, verb="apply", items=items)
@@ -111,7 +137,7 @@ class ScriptRun(Scenario):
     def simulate(self, choices: Choices | None = None) -> SimulatedScript:
         # The empty Apply only records the moment at which the change begins.
         steps = *self.earlier, Apply(()), self.step, SettleNewPods(), *self.later
-        change = Change(steps, conditions=self.conditions)
+        change = Change(steps, watched=self.watched, conditions=self.conditions)
         result = run(self.control_plane, self.snapshot, change, choices)
         simulated = SimulatedScript(self, result)
         world = result.world

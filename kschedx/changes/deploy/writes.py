@@ -32,6 +32,7 @@ from kschedx.model.api.storage import (
     PersistentVolumeStatus,
     StorageClass,
 )
+from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.workload import PodOwner, Scalable, Workload
@@ -480,6 +481,8 @@ class SimulationWriter(Record):
             owner = Owner.of(workload)
             if owner in world.store.workloads and _affects_admission_of(item, workload):
                 world.watched.add(world.store.top_owner(owner))
+                if workload.runs_to_completion and workload.desired_pods == workload.replicas:
+                    world.new_workloads.add(owner)  # otherwise, a Job only replaces lost pods
                 world.dirty[owner] = None  # `dirty` is the set of the workloads to sync
 
         # Any other object, such as a StorageClass, may let the scheduler place a Pending pod.
@@ -504,9 +507,9 @@ def _provisioning_of(item: StorageClass) -> tuple[object, ...]:
 
 def _workloads_lacking_pods(snapshot: Snapshot) -> list[Workload]:
     """Return the workloads whose controllers have not created all their pods."""
-    # `workloads_lacking_pods` has only the direct owners of pods, and so no Deployment.
-    deployments = snapshot.all(Deployment).values()
-    failing = (item for item in deployments if has_failure_on_record(snapshot, item))
+    # `workloads_lacking_pods` has no Deployment, and does not count the extra pods of a surge.
+    surging = (*snapshot.all(Deployment).values(), *snapshot.all(DaemonSet).values())
+    failing = (item for item in surging if has_failure_on_record(snapshot, item))
     return [*workloads_lacking_pods(snapshot), *failing]
 
 

@@ -8,7 +8,7 @@ runs. Runs take long in a large cluster, so this module also decides how many ar
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final
 
 from kschedx.base.record import replace
@@ -25,7 +25,13 @@ from kschedx.model.cluster.ownership import Owner, is_one_per_node
 from kschedx.replay.simulate import chance
 from kschedx.replay.simulate.effect import Effect, combine_across_orders
 from kschedx.replay.simulate.live_pod import LivePod
-from kschedx.replay.simulate.orders import MAX_RUNS, Choices, explore, work_share_for_cluster
+from kschedx.replay.simulate.orders import (
+    MAX_RUNS,
+    Choices,
+    Exploration,
+    explore,
+    work_share_for_cluster,
+)
 from kschedx.replay.simulate.other_pods import may_run_on
 from kschedx.replay.simulate.placing import find_fitting_node, find_node_with_alternatives
 from kschedx.replay.simulate.pod_limit import exceeds_any_cluster
@@ -53,11 +59,7 @@ def simulate_orders(
 
     `detect` is the function with which the result later finds its risks and doubts.
     """
-    share = _SHARE_OF_ORDERS * work_share_for_cluster(len(scenario.snapshot.all(Node)))
-    explored = explore(
-        scenario.simulate, options.order, share=share, runs_after=_orders_worth_trying
-    )
-    runs = [explored.worst, *(run for run in explored.all_runs if run is not explored.worst)]
+    explored, runs = _explore(scenario, options.order)
     rollouts = _analyse_rollouts(runs, options)
     drain = _analyse_drain(runs)
     runs = _deciding_runs(runs, [*filter(None, [drain]), *rollouts])
@@ -71,6 +73,29 @@ def simulate_orders(
             result, runs=[*runs, worse_run], effects=worse_effects, depends_on_times=True
         )
     return with_targets_and_commands(result)
+
+
+def simulate_without_analysis(
+    scenario: Scenario, needs_samples: Callable[[World], bool]
+) -> list[Simulated]:
+    """Return the runs that `simulate_orders` has, the worst first, but for its analyses' variants.
+
+    Those ask what else could go wrong, as when another pod arrives during a rollout.
+    `needs_samples` tells from the end of a run whether pseudo-random orders are worth their cost.
+    """
+    _, runs = _explore(scenario, "both")
+    samples = any(needs_samples(run.world) for run in runs)
+    effects, _ = _effects_over_orders(runs, samples=samples)
+    worse = with_other_times(runs[0], effects)
+    return [*runs, worse[0]] if worse else runs
+
+
+def _explore(scenario: Scenario, order: str) -> tuple[Exploration[Simulated], list[Simulated]]:
+    """Search for an order of events that fails. Return the search and its runs, worst first."""
+    share = _SHARE_OF_ORDERS * work_share_for_cluster(len(scenario.snapshot.all(Node)))
+    explored = explore(scenario.simulate, order, share=share, runs_after=_orders_worth_trying)
+    others = (run for run in explored.all_runs if run is not explored.worst)
+    return explored, [explored.worst, *others]
 
 
 def with_targets_and_commands(result: ChangeResult) -> ChangeResult:

@@ -1,9 +1,9 @@
 """Puts into words what preemption costs in a simulation: who is evicted, and who does not return.
 
 A fix such as a higher priority may work, but "evicts 2 of the 6 pods of Deployment scorer, and 1
-would stay Pending". The simulation's `Outcome` has that as a `Harm`, with one `Loss` for each
-workload. Several orders of events are simulated, so the numbers range from `fewest` to `most`. A
-row is a labelled line of an answer, and `naming` shortens the names of objects.
+would stay Pending". Each workload gets one such line, and chance gets one for all of them. The
+simulation's `Outcome` has the facts as a `Harm`, with one `Loss` for each workload. Several orders
+of events are simulated, so the numbers range from `fewest` to `most`.
 
 A loss's `of` is the number of the workload's pods that had a node, and `fewest_pending` to
 `most_pending` of the evicted ones get none again. `harm_to_name` is the harm whose victims the
@@ -28,7 +28,7 @@ from kschedx.diagnosis.rows.naming import Naming
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.cluster.clock import age_of, format_roughly
+from kschedx.model.cluster.clock import age_of, format_roughly, format_rounded
 from kschedx.model.cluster.names import relative_name
 from kschedx.model.cluster.ownership import workload_kind
 from kschedx.model.cluster.references import ObjectName
@@ -36,9 +36,11 @@ from kschedx.model.cluster.restart_groups import pods_stopped_with
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.model.snapshot.unknown_fields import PRIORITY
-from kschedx.replay.simulate.effect import BARE_POD
+from kschedx.replay.simulate.effect import BARE_POD, Effect
 from kschedx.replay.simulate.outcome import Harm, Loss, Outcome
 
+_MAX_LINES: Final = 4
+"""Maximum number of lines on the workloads that lose pods."""
 _MAX_WORKLOADS: Final = 8
 """Maximum number of workloads that a row on evictions names."""
 
@@ -132,86 +134,93 @@ def _without_own_pods(harm: Harm, outcome: Outcome) -> Harm:
 
 
 def _victims_and_fates(outcome: Outcome, naming: Naming) -> Iterator[str]:
-    """Yield the texts on who is evicted, and on all that follows from the evictions."""
-    if not outcome.harm_to_name.losses:
+    """Yield a text on each workload that loses pods, the worst first, and then all that follows."""
+    all_harm = outcome.harm_for_returning_pods
+    if not all_harm.losses:
         return
-    harm = _without_own_pods(outcome.harm_to_name, outcome)
-    # This equals `harm`, unless timing decides how many victims get a node again.
-    harm_for_fates = _without_own_pods(outcome.harm_for_returning_pods, outcome)
-    if len(harm.losses) > MAX_NAMES_LISTED or harm_for_fates != harm:
-        if harm.losses:
-            yield f"evicts {describe_victims(harm, naming, varies=outcome.has_range)}"
-        yield from _describe_fates(harm_for_fates, harm, naming)
-    else:
-        yield from (
-            f"evicts {_describe_lost_pods(loss, naming)}{_describe_fate(loss)}"
-            for loss in harm.losses
-        )
-        if sum(loss.most for loss in harm.losses) > harm.most:
-            yield f"evicts {_format_victim_count(harm)} in all, and timing decides which"
+    harm = _without_own_pods(all_harm, outcome)
+    effects = {effect.workload: effect for effect in outcome.effects}
+    losses = sorted(harm.losses, key=_severity, reverse=True)
+    shown = losses if len(losses) <= _MAX_LINES else losses[: _MAX_LINES - 1]
+    for loss in shown:
+        yield _describe_eviction(loss, naming) + _describe_fate(loss, effects.get(loss.workload))
+    if others := losses[len(shown) :]:
+        yield _describe_other_losses(others, naming)
     yield from _describe_wait_for_node(harm, outcome)
     yield from _describe_lost_work(harm, naming)
-    for loss in outcome.harm_to_name.losses:
+    for loss in all_harm.losses:
         if loss not in harm.losses:
             count = format_range(loss.fewest, loss.most)
             yield f"evicts {count} of its own old pods, which the rollout replaces anyway"
-    yield from _further_victims(harm, outcome, naming)
-
-
-def _further_victims(harm: Harm, outcome: Outcome, naming: Naming) -> Iterator[str]:
-    """Yield the texts on pods that may stop besides the named victims, or instead of them."""
     if outcome.cascades:
         yield "evicted pods preempt others in turn"
-    if outcome.has_range and harm.may_hit_any:
-        yield "may evict any pod of lower priority instead"
-    elif at_risk := outcome.also_at_risk:
-        alternatives = [_describe_pods_of(workload, naming) for workload in at_risk]
-        yield f"may evict {join_few_names(alternatives, 'or')} instead"
+    yield from _describe_chance(harm, outcome, naming)
     if clause := restart_group_clause(outcome.victims, naming.cluster.snapshot, naming.namespace):
         yield clause
 
 
-def _describe_fate(loss: Loss) -> str:
-    """Return the end of a row on one workload's evictions; empty if the pods come back."""
+def _severity(loss: Loss) -> tuple[bool, ...]:
+    """Return a sort key that is highest for a workload that surely stays down."""
+    is_lasting = bool(loss.most_pending) and not loss.were_pending
+    return (
+        is_lasting and loss.most_pending >= loss.of,
+        is_lasting,
+        bool(loss.fewest_pending),
+        loss.most >= loss.of,
+        bool(loss.fewest),
+    )
+
+
+def _describe_eviction(loss: Loss, naming: Naming) -> str:
+    """Return how many pods a workload loses. If some order of events spares it, the most."""
+    if loss.fewest:
+        return f"evicts {_describe_lost_pods(loss, naming)}"
+    return f"may evict {_describe_lost_pods(replace(loss, fewest=loss.most), naming)}"
+
+
+def _describe_fate(loss: Loss, effect: Effect | None) -> str:
+    """Return the end of a text on one workload's evictions, which says whether it comes back."""
     if loss.workload.kind == BARE_POD:
         return ", which has no controller and would not come back"
     if loss.were_pending:
         return f" after {inflect(loss.most, 'it has', 'they have')} started"
-    if loss.fewest_pending >= loss.of:  # `of` is the number of its pods that had a node
-        return ", which ends with no running pod"
-    if loss.most_pending and loss.of == 1:
-        return ", which may end with no running pod"
+    if loss.most_pending >= loss.of and (loss.fewest_pending >= loss.of or loss.of == 1):
+        # After "may evict", the sentence is about the worst case already.
+        is_certain = loss.fewest_pending or not loss.fewest
+        return f", which {'ends' if is_certain else 'may end'} with no running pod"
     if loss.most_pending:
-        count = format_range(loss.fewest_pending, loss.most_pending)
-        return f", and {count} would stay Pending"
-    return ""
+        fewest = loss.fewest_pending if loss.fewest else loss.most_pending
+        return f", and {format_range(fewest, loss.most_pending)} would stay Pending"
+    if not loss.is_known:
+        return ""
+    if effect and effect.goes_down and effect.down_seconds:
+        verb = "may be" if loss.fewest and effect.lowest.max else "is"
+        return f", which {verb} down for about {format_rounded(effect.down_seconds)}"
+    return f", and {inflect(loss.most, 'it comes', 'they come')} back"
 
 
-def _describe_fates(harm: Harm, named: Harm, naming: Naming) -> Iterator[str]:
-    """Yield the texts on who does not come back, after one row has summed up the victims.
+def _describe_other_losses(losses: Sequence[Loss], naming: Naming) -> str:
+    """Return one text on the workloads that get no line of their own."""
+    verb = "evicts" if all(loss.fewest for loss in losses) else "may evict"
+    names = describe_workloads([loss.workload for loss in losses], naming)
+    text = f"{verb} pods of {len(losses)} more workloads: {names}"
+    if short := sum(bool(loss.most_pending) for loss in losses):
+        return f"{text}. {short} of them may end with fewer pods"
+    return f"{text}. They come back" if all(loss.is_known for loss in losses) else text
 
-    `harm` covers all orders of events that matter, and `named` has the victims that the row names.
-    """
-    if bare := harm.bare_pods:
-        have = inflect(len(bare), "has", "have")
-        yield f"{naming.names(bare)} {have} no controller, and would not come back"
-    lasting = [
-        loss
-        for loss in harm.losses
-        if loss.workload.kind != BARE_POD and loss.most_pending and not loss.were_pending
-    ]
-    if down := [loss.workload for loss in lasting if loss.fewest_pending >= loss.of]:
-        names = describe_workloads(down, naming)
-        yield f"{names} {inflect(len(down), 'ends', 'end')} with no running pod"
-    partly_down = [loss for loss in lasting if loss.workload not in down]
-    if len(partly_down) <= MAX_NAMES_LISTED:
-        yield from (_describe_pending_pods(loss, naming) for loss in partly_down)
-        return
-    _, most_pending = harm.most_evicted_with_controller
-    text = f"leaves up to {format_count(most_pending, 'evicted pod')} without a node"
-    if len(named.losses) == 1 and named.losses[0].most_pending:
-        text += f", such as one of {workload_in_words(named.losses[0].workload, naming)}"
-    yield text
+
+def _describe_chance(harm: Harm, outcome: Outcome, naming: Naming) -> Iterator[str]:
+    """Yield at most one text on how the victims depend on chance."""
+    named = {loss.workload for loss in outcome.harm_for_returning_pods.losses}
+    at_risk = [name for name in outcome.evicted_instead if name not in named]
+    others = join_few_names([_describe_pods_of(name, naming) for name in at_risk], "or")
+    if outcome.has_range and harm.may_hit_any:
+        others = "any pod of lower priority"
+    if sum(loss.most for loss in harm.losses) > harm.most:
+        text = f"timing decides which: {_format_victim_count(harm)} in all"
+        yield f"{text}, and it may pick {others} instead" if others else text
+    elif others:
+        yield f"timing may pick {others} instead"
 
 
 def _describe_wait_for_node(harm: Harm, outcome: Outcome) -> Iterator[str]:
@@ -227,13 +236,6 @@ def _describe_lost_work(harm: Harm, naming: Naming) -> Iterator[str]:
     if seconds := max((work_seconds(pod, naming.cluster) for pod in pods if pod), default=0):
         loses = inflect(harm.most, "the evicted pod loses", "evicted pods lose up to")
         yield f"{loses} {format_roughly(seconds)} of work"
-
-
-def _describe_pending_pods(loss: Loss, naming: Naming) -> str:
-    count = format_range(loss.fewest_pending, loss.most_pending)
-    if loss.of == 1:
-        return f"{workload_in_words(loss.workload, naming)} may end with no running pod"
-    return f"{workload_in_words(loss.workload, naming)} ends with {count} of {loss.of} pods Pending"
 
 
 def _describe_budgets(outcome: Outcome, naming: Naming) -> Iterator[str]:

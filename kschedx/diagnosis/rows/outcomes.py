@@ -7,6 +7,7 @@ those that get one. `stop` says what stops the remaining pods, `replaces_pods` w
 rollout, and `others_placed` has the waiting pods of other workloads that get a new or changed node.
 """
 
+from collections.abc import Iterator
 from typing import Self
 
 from kschedx.base.published import Hidden
@@ -15,6 +16,7 @@ from kschedx.base.words import format_count, format_range, inflect, join_names
 from kschedx.diagnosis.rows.naming import Naming
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.ownership import workload_kind
+from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.outcome import Outcome, Stop, StopCode
 
 
@@ -117,6 +119,27 @@ class Dip(Record):
             has_more=outcome.wanted > before,
             in_rollout=outcome.replaces_pods,
             is_certain=all(effect.lowest.max < before for effect in own_effects),
+        )
+
+    @classmethod
+    def all_of(cls, outcome: Outcome, naming: Naming, baseline: Outcome | None) -> Iterator[Self]:
+        """Yield that drop, and those of the other workloads whose rollouts a fix starts."""
+        yield from filter(None, [cls.of(outcome, naming, baseline)])
+        for effect in outcome.effects:
+            is_other = not (effect.is_subject or effect.workload == outcome.workload)
+            if is_other and effect.dips and not (effect.disruptions or effect.ends_with_fewer_pods):
+                yield cls.in_rollout_of(effect, naming)
+
+    @classmethod
+    def in_rollout_of(cls, effect: Effect, naming: Naming) -> Self:
+        """Return the drop that a simulated rollout has."""
+        return cls(
+            naming.name(f"{effect.workload.namespace}/{effect.workload.name}"),
+            effect.before,
+            effect.lowest.min,
+            has_more=effect.wanted > effect.before,
+            in_rollout=True,
+            is_certain=effect.lowest.max < effect.before,
         )
 
     @property

@@ -129,13 +129,6 @@ class CommandLine(str):
         return tuple(argument for call in self.calls for argument in call.arguments)
 
     @property
-    def plain_calls(self) -> tuple[tuple[str, ...], ...] | None:
-        """The words of each call, with its program first; None if there is other syntax than &&."""
-        if all(isinstance(part, Call) or part is Syntax.AND for part in self.parts):
-            return tuple(call.words for call in self.calls)
-        return None
-
-    @property
     def placeholders(self) -> frozenset[str]:
         """The values that the user must fill in, which are written in capitals, such as REGION.
 

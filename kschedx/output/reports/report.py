@@ -23,6 +23,7 @@ _SEARCH_NAMES: Final = {
     SearchKind.FURTHER_FIXES: "the search for further fixes",
     SearchKind.BLAME: "the search for the part of the change that is to blame",
     SearchKind.HELM_VALUES: "the search for the chart's values that make a fix",
+    SearchKind.COMMANDS_OF_FIX: "the simulation of the commands of a fix",
     SearchKind.MOVES: "the search for pods to move",
     SearchKind.NODE_POOL_CHANGES: "the search for a change of a NodePool",
     SearchKind.ROLLOUT_OF_FIX: "the simulation of a fix's rollout",

@@ -468,10 +468,7 @@ def add_moved_pods(
     A fix can make room by moving pods: it evicts them one at a time, and their replacements go to
     other nodes. `keys` are these pods. Those in `not_replaced` are stopped, and do not come back.
     """
-    moves: dict[Owner, Evictions] = {}
-    moved_pods = map(before.store.pods.__getitem__, keys)
-    for owner, move in evictions_by_workload(moved_pods, before).items():
-        moves[owner] = replace(move, returning=sum(key not in not_replaced for key in move.pods))
+    moves = _moves(keys, before, not_replaced)
     lowest = outcome.lowest_ready
     if any(move.workload == outcome.workload for move in moves.values()):
         lowest = max(0, min(lowest, outcome.ready_before - 1))
@@ -482,10 +479,46 @@ def add_moved_pods(
         outcome,
         effects=worst_first(effects.values()),
         lowest_ready=lowest,
-        evictions=(*(replace(move, is_move=True) for move in moves.values()), *outcome.evictions),
+        evictions=(*moves.values(), *outcome.evictions),
         otherwise=outcome.otherwise
         and add_moved_pods(outcome.otherwise, keys, before, not_replaced),
     )
+
+
+def with_moves(
+    outcome: Outcome, keys: Sequence[str], before: InitialState, not_replaced: Container[str] = ()
+) -> Outcome:
+    """Like `add_moved_pods`, for a simulation that has stopped these pods itself.
+
+    Their own controller may have done that, as for a suspended Job. They still count as evicted.
+    """
+    moves = _moves(keys, before, not_replaced)
+    effects = (
+        replace(
+            effect,
+            wanted=max(effect.wanted, effect.before),
+            evicted=Range.of(len(moves[effect.owner].pods)),
+            disruptions=(Disruption.EVICTED,),
+        )
+        if effect.owner in moves and not effect.disruptions
+        else effect
+        for effect in outcome.effects
+    )
+    evictions = *moves.values(), *outcome.evictions
+    return replace(outcome, effects=worst_first(effects), evictions=evictions)
+
+
+def _moves(
+    keys: Sequence[str], before: InitialState, not_replaced: Container[str]
+) -> dict[Owner, Evictions]:
+    """Group the pods that a fix itself evicts by their workloads."""
+    pods = map(before.store.pods.__getitem__, keys)
+    return {
+        owner: replace(
+            move, returning=sum(key not in not_replaced for key in move.pods), is_move=True
+        )
+        for owner, move in evictions_by_workload(pods, before).items()
+    }
 
 
 def _effect_with_move(

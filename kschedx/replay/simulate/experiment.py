@@ -120,6 +120,8 @@ class Experiment(Record, dict=True):
     """Waiting pods that are deleted once `item` is applied. Until then, they may preempt."""
     other_workloads: Sequence[Workload] = ()
     """Other workloads that are applied with `item`."""
+    samples_victims: bool = True
+    """Whether to sample the chance in preemption. A search for fixes leaves that to the end."""
     is_unattended: bool = False
     """Whether nobody acts: each simulated controller goes on, and no hook outside it finishes."""
 
@@ -220,7 +222,7 @@ class Experiment(Record, dict=True):
         outcomes += self._sampled_outcomes(first, world)
         # Chance decides among equal victims, so look for those that no order has shown yet.
         search = chance.VictimSearch(outcomes, world)
-        while not (search.is_settled or search.must_stop()):
+        while self.samples_victims and not (search.is_settled or search.must_stop()):
             result, outcome = self._run(search.next_order(), by_age=True, with_ties=True)
             search.add(outcome, result.world)
         return search.outcome(self.before)

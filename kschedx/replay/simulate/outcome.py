@@ -409,12 +409,6 @@ class Outcome(Record):
     def victim_nodes(self) -> list[str]:
         return sorted({node for lost in self.preempted for node in lost.nodes})
 
-    @property
-    def also_at_risk(self) -> list[ObjectName]:
-        """The workloads that may lose pods besides those of `harm_to_name`."""
-        already_named = {loss.workload for loss in self.harm_to_name.losses}
-        return [name for name in self.evicted_instead if name not in already_named]
-
     def is_matched_by(self, other: Outcome | None) -> bool:
         """Return whether another outcome reaches the goal, at no higher cost."""
         return (

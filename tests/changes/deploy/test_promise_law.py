@@ -11,7 +11,7 @@ from tests.questions import QUESTIONS, answer_to, ask, shared_reading
 _OF_THE_CLUSTER = ("-f", "--complete", "--feature-gate")
 _OF_LATER_PODS = re.compile(r"kubectl patch (cronjob|\w+\.[\w.]+)/")
 _AFTER_OTHER_FIX = "assumes that the fix above has worked"
-_KNOWN_FAULTS = {
+KNOWN_FAULTS = {
     "reports/node-pool-at-cpu-limit": pytest.mark.xfail(
         strict=True, reason="try leaves an Argo Rollout that no command names in its timed pause"
     )
@@ -88,7 +88,7 @@ def tried(name):
 
 
 @pytest.mark.law
-@pytest.mark.parametrize("name", [pytest.param(n, marks=_KNOWN_FAULTS.get(n, ())) for n in ASKED])
+@pytest.mark.parametrize("name", [pytest.param(n, marks=KNOWN_FAULTS.get(n, ())) for n in ASKED])
 def test_option_ends_as_promised(name):
     broken = {fix["action"]: [*broken_promises(fix, report)] for fix, report in tried(name)}
 

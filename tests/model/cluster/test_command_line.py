@@ -18,13 +18,16 @@ from tests.command_lines import command_line
 PATCH = patch_command("Job", "app", "train", {"spec": {"suspend": True}})
 
 
-def test_plain_calls_have_their_arguments_without_quotes():
+def test_calls_have_their_arguments_without_quotes():
     line = join_commands([kubectl("label", "node", "a && b"), command_line("sleep 5")])
 
     assert line == "kubectl label node 'a && b' && sleep 5"
-    assert line.plain_calls == (("kubectl", "label", "node", "a && b"), ("sleep", "5"))
+    assert tuple(call.words for call in line.calls) == (
+        ("kubectl", "label", "node", "a && b"),
+        ("sleep", "5"),
+    )
     assert line.programs == {"kubectl", "sleep"}
-    assert NO_COMMAND.plain_calls == ()
+    assert NO_COMMAND.calls == ()
 
 
 @pytest.mark.parametrize(
@@ -36,8 +39,8 @@ def test_plain_calls_have_their_arguments_without_quotes():
         (kubectl("drain", "n1").with_cleanup(kubectl("uncordon", "n1")), {"kubectl"}),
     ],
 )
-def test_other_syntax_gives_no_plain_calls(line, programs):
-    assert (line.plain_calls, line.programs) == (None, programs)
+def test_programs_are_known_whatever_the_syntax(line, programs):
+    assert line.programs == programs
 
 
 @pytest.mark.parametrize(
@@ -72,4 +75,4 @@ def test_line_from_another_process_has_its_parts():
 def test_escaped_line_has_its_parts():
     line = printable_report(kubectl("get", "pod", "a\x1bb"))
 
-    assert line.plain_calls == (("kubectl", "get", "pod", r"a\x1bb"),)
+    assert line.arguments == ("get", "pod", r"a\x1bb")

@@ -85,9 +85,7 @@ def _simulate_remaining_steps(search: RemedySearch) -> Iterator[Proposal]:
     outcomes = search.outcomes
     if investigation is None or outcomes is None or search.is_tested_with_change:
         return
-    # For a pod that has a node, `node_search` has tested all that a simulation can show.
-    if investigation.evidence.placement is not None:
-        return
+    has_node = investigation.evidence.placement is not None
     actor_by_edits = proposals_for(investigation).actor_by_edits
     for fix in list(search.fixes):
         step = fix.manual_step
@@ -98,7 +96,9 @@ def _simulate_remaining_steps(search: RemedySearch) -> Iterator[Proposal]:
             simulated = _simulated_for_actor(fix, actor, outcomes)
         else:
             simulated = simulated_step(fix, search.pod, outcomes)
-        if simulated is not fix:
+        # A simulation knows only some of the reasons for which a pod on a node does not start.
+        is_conclusive = not has_node or (simulated.outcome and simulated.outcome.stop is None)
+        if simulated is not fix and is_conclusive:
             yield simulated
 
 

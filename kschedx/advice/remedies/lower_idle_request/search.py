@@ -259,8 +259,12 @@ class UnusedRoom(Record):
             fix = fix.with_rows(Row(Label.NOTE, text))
         # A dip is a temporary drop in the neighbour's number of Ready pods.
         rollout = self._outcome(*self._as_changed_workload(edits))
-        if rollout and (dip := Dip.of(rollout, Naming(self.search.cluster, pod.namespace))):
-            return fix.with_price(dips=(dip,)).with_rows(dip.row)
+        dip = rollout and Dip.of(rollout, Naming(self.search.cluster, pod.namespace))
+        if rollout and dip and fix.outcome:
+            own = (effect for effect in rollout.effects if effect.workload == rollout.workload)
+            effects = *fix.outcome.effects, *(replace(each, is_subject=False) for each in own)
+            fix = fix.with_trial(outcome=replace(fix.outcome, effects=effects))
+            return fix.with_price(dips=(dip,))
         name = self.evidence.workload_of(request.pod)
         return fix.with_rows(Row(Label.HARM, f"replaces the pods of {name} in a rollout"))
 

@@ -2,21 +2,22 @@
 
 Such a claim is created together with its pod. If a ResourceQuota refuses the claim, the pod exists
 but stays Pending. This controller creates the claim once the quota has room, for example after a
-rollout has removed an old pod with its claim.
+rollout has removed an old pod with its claim. It also replaces a claim that somebody deletes.
 
 Upstream: pkg/controller/volume/ephemeral/controller.go (v1.35.4).
 Differences: a refused claim is created as soon as the quota allows it, without a backoff.
 """
 
-from kschedx.model.api.policy import ResourceQuota
+from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.cluster.quotas import ephemeral_claim_refusals
+from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.controllers.persistent_volumes import allowed_ephemeral_claims
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
 
 
 class EphemeralVolumeController:
-    """Creates the claims that a quota has refused, once it allows them."""
+    """Creates the claims that were deleted, and those that a quota has refused and now allows."""
 
     def __init__(self, world: World) -> None:
         self._world = world
@@ -28,16 +29,17 @@ class EphemeralVolumeController:
         world = self._world
         if world.snapshot is self._last_snapshot:
             return
-        # The earlier quotas count too, since the deletion of the last quota also makes room.
-        if self._last_snapshot.all(ResourceQuota) or world.snapshot.all(ResourceQuota):
-            keys = sorted(world.cache.waiting_with_ephemeral_volumes)
-            for live in world.store.pods.with_keys(keys):
-                claims = allowed_ephemeral_claims(live.pod, world.snapshot)
-                if claims and self._was_refused(live):
-                    world.create_claims(claims)
-                    world.queue.remove(live.key)
-                    world.enqueue(live)
+        for live in world.store.pods.with_keys(sorted(world.cache.waiting_with_ephemeral_volumes)):
+            claims = allowed_ephemeral_claims(live.pod, world.snapshot)
+            if claims and (self._was_refused(live) or any(map(self._has_existed, claims))):
+                world.create_claims(claims)
+                world.queue.remove(live.key)
+                world.enqueue(live)
         self._last_snapshot = world.snapshot
+
+    def _has_existed(self, claim: PersistentVolumeClaim) -> bool:
+        """Return whether a missing claim was there at the start, and so has been deleted."""
+        return key_of(claim) in self._world.initial.snapshot.all(PersistentVolumeClaim)
 
     def _was_refused(self, live: LivePod) -> bool:
         """Return whether a quota is the reason why the pod lacks a claim.

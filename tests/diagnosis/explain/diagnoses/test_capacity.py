@@ -200,7 +200,7 @@ CASES: dict[str, tuple[tuple[Object, ...], str, Values]] = {
     "nodes tie for preemption": (
         (node("a"), node("b"), full(), full("b"), wanted(priority=1)),
         "nodes-full",
-        {"Preemption": ("evicts pod on-a", "may evict pod on-b")},
+        {"Preemption": ("evicts pod on-a", "timing may pick pod on-b instead")},
     ),
     "the victim has a budget": (
         (

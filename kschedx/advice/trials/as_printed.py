@@ -1,0 +1,185 @@
+"""Runs the commands of a fix as they are printed, in the simulation that `kschedx try` uses.
+
+A search tests edits, by putting the edited objects into the cluster. But the user runs commands,
+which the API server may refuse, and which take effect one after the other. So the Result and the
+Harm of a fix on the card come from its commands. New nodes are added before them, as with
+--add-nodes. If a person or another program has to make an edit, there is nothing to run, and the
+trial of the edits stands.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from itertools import dropwhile
+from typing import Final, Self, cast
+
+from kschedx.advice.commands.run_rows import command_blocks
+from kschedx.advice.edits.accept_new_pool import AcceptNewPool
+from kschedx.advice.edits.added_nodes import AddNode
+from kschedx.advice.edits.edit import Edits, Step, apply_all
+from kschedx.advice.edits.moves import held_pods, moved_pods
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.work import stop_if_out_of_work
+from kschedx.changes.deploy.shell.reading import read_script
+from kschedx.changes.deploy.simulated import ScriptRun, SimulatedScript
+from kschedx.changes.detection.orders import simulate_without_analysis
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.workloads.job import CronJob
+from kschedx.model.cluster.clock import Timing
+from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.views import ClusterView
+from kschedx.model.snapshot.snapshot import key_of
+from kschedx.replay.simulate import chance
+from kschedx.replay.simulate.control_plane import ControlPlane
+from kschedx.replay.simulate.effect import BARE_POD, Effect, combine_across_orders
+from kschedx.replay.simulate.end_state import EndState, read_outcome, with_moves
+from kschedx.replay.simulate.initial_state import InitialState
+from kschedx.replay.simulate.outcome import Outcome, StuckNeighbour
+from kschedx.replay.simulate.world import World
+
+PAUSE_SECONDS: Final = 300
+"""How long the user is taken to wait between two commands, for pods to start and to stop."""
+
+
+class CommandsRun(Record, dict=True):
+    """The simulations of a fix's commands, one for each order of events, the worst first."""
+
+    runs: Sequence[SimulatedScript]
+    before: InitialState
+    """The cluster without the fix, and so without its new nodes."""
+
+    @classmethod
+    def of(
+        cls,
+        steps: Sequence[Step],
+        pod: Pod,
+        cluster: ClusterView,
+        plane: ControlPlane,
+        watched: Owner | None = None,
+    ) -> Self | None:
+        """Simulate the steps; None if `try` could not. The work limit may cut this short.
+
+        `pod` is the one that the steps are for. The controller of `watched` goes on although no
+        command touches its workload.
+        """
+        new_nodes = [step.edit for step in steps if isinstance(step.edit, AddNode)]
+        later_steps = list(dropwhile(lambda step: isinstance(step.edit, AddNode), steps))
+        if any(map(_needs_outside_help, later_steps)):
+            return None
+        blocks = command_blocks(later_steps)
+        if not any("kubectl" in block.programs for block in blocks):
+            return None
+        try:
+            script = read_script(f" && sleep {PAUSE_SECONDS} && ".join(blocks))
+        except KschedxError:  # a command is one of another program
+            return None
+        with_nodes = _with_new_nodes(new_nodes, later_steps, pod, cluster)
+        scenario = ScriptRun.of(plane, with_nodes.snapshot, script, Timing())
+        scenario = replace(
+            scenario,
+            conditions=replace(scenario.conditions, is_cut_off=stop_if_out_of_work),
+            watched=frozenset(filter(None, [watched])),
+        )
+        runs = cast("list[SimulatedScript]", simulate_without_analysis(scenario, _victims_may_vary))
+        return cls(runs, plane.initial_state(cluster.snapshot))
+
+    @property
+    def is_refused(self) -> bool:
+        """Whether the API server refuses what a command changes in an object, or a new object.
+
+        Any other failure may only show that the input is abridged: a copy of an object lacks a
+        required field, or the input lacks the object that a command names.
+        """
+        stored = self.before.snapshot
+        writes = (write for end in self.runs[0].ends for write in end.request.refused_writes)
+        return any(
+            write.old or not stored.get(type(write.item), key_of(write.item)) for write in writes
+        )
+
+    @property
+    def is_conclusive(self) -> bool:
+        """Whether all commands run, and the simulations cover all that they do to pods."""
+        run = self.runs[0]
+        # The next run of a CronJob comes after the problem at hand.
+        is_all_simulated = all(isinstance(write.new, CronJob) for write in run.deferred.values())
+        requests = (end.request for end in run.ends)
+        return is_all_simulated and not any(
+            request.is_undecided or request.refusals or request.not_in_input_errors
+            for request in requests
+        )
+
+    @cached_property
+    def effects(self) -> tuple[Effect, ...]:
+        """What happens to the Ready pods of each workload, over all orders of events."""
+        return combine_across_orders([run.effects for run in self.runs])
+
+    def outcome(self, owner: Owner, edits: Edits) -> Outcome | None:
+        """Return how far the workload gets, at worst; None if the commands replace it by another.
+
+        `edits` are those that the commands make.
+        """
+        world = self.runs[0].world
+        was_stored = owner in self.before.store.workloads and owner.kind != BARE_POD
+        if was_stored and owner not in world.store.workloads:
+            return None
+        outcomes = [self._outcome_of_run(run, owner, edits) for run in self.runs]
+        return chance.VictimSearch(outcomes, world).outcome(self.before)
+
+    def gets_node(self, key: str) -> bool:
+        """Return whether the pod "namespace/name" has a node in the end, in the worst order."""
+        live = self.runs[0].world.store.pods.get(key)
+        return live is not None and bool(live.node)
+
+    def _outcome_of_run(self, run: SimulatedScript, owner: Owner, edits: Edits) -> Outcome:
+        # Any other workload that loses pods is a bystander, even if a command names it.
+        reader = replace(run.result.reader, before=self.before, subjects={owner})
+        outcome = EndState(run.world, owner, self.before, reader).outcome()
+        others = (other for other in run.subjects if other != owner and other.kind != BARE_POD)
+        neighbours = (read_outcome(run.world, other, self.before) for other in others)
+        stuck = (StuckNeighbour.of(other) for other in neighbours if other.replaces_pods)
+        # A Job that is recreated leaves its old pods without an owner, until they are deleted.
+        effects = (
+            effect
+            for effect in outcome.effects
+            if effect.owner == owner or effect.workload != outcome.workload
+        )
+        outcome = replace(
+            outcome, effects=tuple(effects), stuck_neighbours=tuple(filter(None, stuck))
+        )
+        return with_moves(outcome, moved_pods(edits), self.before, held_pods(edits))
+
+
+def _victims_may_vary(world: World) -> bool:
+    """Return whether samples may show other victims than this simulation, or another end."""
+    preemptions = [event for event in world.events if event.code == "preempts"]
+    if len(preemptions) != 1:
+        return bool(preemptions)
+    facts = preemptions[0].facts
+    equals = filter(None, map(world.initial.store.pods.get, (*facts["victims"], *facts["equals"])))
+    return len({world.initial.store.workload_of(live) or live.key for live in equals}) > 1
+
+
+def _needs_outside_help(step: Step) -> bool:
+    """Return whether a step changes the cluster, but not with a command that could be simulated.
+
+    That includes nodes which are added after a command. The trial of the edits lets them join both
+    early and late.
+    """
+    is_only_a_wait = step.edit is None and step.target is None and bool(step.wait)
+    return isinstance(step.edit, AddNode) or not (step.command or is_only_a_wait)
+
+
+def _with_new_nodes(
+    edits: Sequence[AddNode], steps: Sequence[Step], pod: Pod, cluster: ClusterView
+) -> ClusterView:
+    """Return the cluster with the new nodes, which have the name of their pool if that is new."""
+    _, cluster = apply_all(tuple(edits), pod, cluster)
+    selectors = (step.edit for step in steps if isinstance(step.edit, AcceptNewPool))
+    if not (pool_labels := {edit.key: edit.name for edit in selectors}):
+        return cluster
+    nodes = (cluster.nodes[name].node for edit in edits for name in edit.names)
+    return cluster.with_objects(
+        replace(node, metadata=replace(node.metadata, labels={**node.labels, **pool_labels}))
+        for node in nodes
+    )

@@ -1,0 +1,48 @@
+"""Assesses a fix that the user makes before a planned change: its commands, and then that change.
+
+The search makes the edits a part of the change, and so has at most one rollout of each workload.
+But a patch of a template does not wait for the change, and starts a rollout of its own.
+"""
+
+from kschedx.advice.fix import Fix
+from kschedx.advice.trial import Proof
+from kschedx.advice.trials.as_printed import PAUSE_SECONDS, CommandsRun
+from kschedx.advice.trials.goal import SimulatedEdits
+from kschedx.base.record import replace
+from kschedx.base.work import Allowance, SearchKind
+from kschedx.changes.detection.runs import as_script_run
+from kschedx.model.api.pod import Pod
+from kschedx.replay.simulate.scenario import Scenario
+
+
+def assess_before_change(fix: Fix, tried: SimulatedEdits, pod: Pod) -> tuple[Fix, SimulatedEdits]:
+    """Return the fix with what its commands do, and the simulation of the change after them.
+
+    `tried` is the simulation with the fix's edits, and `pod` the one that its steps are for. Both
+    are returned as they are if the commands cannot be simulated, or at the work limit.
+    """
+    goal = tried.goal
+    with Allowance(SearchKind.COMMANDS_OF_FIX):
+        run = CommandsRun.of(fix.steps, pod, goal.cluster, goal.run.scenario.control_plane)
+        if run and run.is_refused:
+            return fix.refused(), tried
+        if run and run.is_conclusive:
+            simulated = _change_after(run, tried).simulate(goal.run.world.choices.repeat())
+            after = SimulatedEdits(goal, tried.proposed, simulated, tried.preparation)
+            if tried.reaches_goal and not after.reaches_goal:
+                return fix.with_trial(proof=Proof.FAILS_AS_PRINTED), after
+            return fix.with_trial(before_change=run.effects), after
+    return fix, tried
+
+
+def _change_after(run: CommandsRun, tried: SimulatedEdits) -> Scenario:
+    """Return the user's change as it follows the commands."""
+    goal = tried.goal
+    commands = run.runs[0]
+    if script := as_script_run(goal.run):
+        # In one script, the API server still knows who has set each field.
+        whole = script.scenario.with_step(ends_with=None)
+        return whole.preceded_by(commands.scenario, PAUSE_SECONDS)
+    # A planned rollout holds its whole workload, which has to keep the edits.
+    scenario = (goal.run if goal.drain else tried.simulated_part).scenario
+    return replace(scenario, snapshot=commands.result.snapshot)
