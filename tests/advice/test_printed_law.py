@@ -14,7 +14,7 @@ from kschedx.advice.edits.workloads import SetStrategy
 from kschedx.base.record import replace
 from kschedx.model.cluster.printed_commands import patch_command
 from tests.advice.cards import answer_of, of_cell, output_of
-from tests.changes.deploy.test_promise_law import (
+from tests.advice.promises import (
     KNOWN_FAULTS,
     broken_promises,
     cluster_options,

@@ -25,7 +25,7 @@ from kschedx.changes.deploy.shell.reading import read_script
 from kschedx.changes.deploy.simulated import ScriptRun, SimulatedScript
 from kschedx.changes.detection.orders import simulate_without_analysis
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.workloads.job import CronJob
+from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.cluster.clock import Timing
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.views import ClusterView
@@ -102,7 +102,10 @@ class CommandsRun(Record, dict=True):
         """Whether all commands run, and the simulations cover all that they do to pods."""
         run = self.runs[0]
         # The next run of a CronJob comes after the problem at hand.
-        is_all_simulated = all(isinstance(write.new, CronJob) for write in run.deferred.values())
+        later = (write.new for write in run.deferred.values())
+        is_all_simulated = all(
+            isinstance(item, PodOwner) and item.runs_on_schedule for item in later
+        )
         requests = (end.request for end in run.ends)
         return is_all_simulated and not any(
             request.is_undecided or request.refusals or request.not_in_input_errors
