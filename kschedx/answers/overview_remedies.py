@@ -14,6 +14,7 @@ from typing import Final
 
 from kschedx.advice.edits.edit import Edits, Wording
 from kschedx.advice.fix import Fix
+from kschedx.advice.fixes import Fixes
 from kschedx.advice.pipeline import KnownFixes, advise
 from kschedx.advice.remedies.diagnosis_steps.proposals import Proposals
 from kschedx.advice.searches.shared_pods import SharedPodsSearch
@@ -30,6 +31,7 @@ from kschedx.model.cluster.node_kinds import is_one_computer
 from kschedx.model.ecosystem.node_groups import KARPENTER
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.overview import Forecast, OverviewRow
+from kschedx.output.reports.why import WhyReport
 from kschedx.replay.autoscalers.scale_up import Obstacle
 from kschedx.replay.engine.scheduler import Ability
 from kschedx.replay.simulate.outcome import Outcome
@@ -54,6 +56,22 @@ def with_placed_count(row: OverviewRow, replays: AllReplays) -> OverviewRow:
         return row
     reason = f"each pod fits alone, but {describe_scheduled_pods(outcome)}"
     return replace(row, placed_count=outcome.placed, reason=reason)
+
+
+def with_fix_for_remaining_pods(report: WhyReport, replays: AllReplays) -> WhyReport:
+    """Give the answer on one workload a fix, if its pods fit one by one but not together.
+
+    The search for a single pod finds nothing to fix then.
+    """
+    featured = report.featured_explanation
+    if featured is None or featured.situation is not Situation.FITS_NOW:
+        return report
+    fix = _with_remedy(report.overview[0], replays).fix_for_all
+    if fix is None:
+        return report
+    with_fix = replace(featured, fixes=Fixes((fix,)))
+    explanations = (with_fix if other is featured else other for other in report.explanations)
+    return replace(report, explanations=tuple(explanations))
 
 
 def with_remedies(rows: Sequence[OverviewRow], replays: AllReplays) -> tuple[OverviewRow, ...]:

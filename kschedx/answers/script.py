@@ -82,7 +82,7 @@ def try_script(
         error = _first_refusal(run)
         # A command that waits, such as `kubectl rollout status`, completes without any change.
         waits = any(isinstance(command, WaitFor) for command in commands)
-        if outcome is ChangeOutcome.COMPLETES and not waits:
+        if outcome is ChangeOutcome.COMPLETES and not (waits or result.effects):
             outcome = ChangeOutcome.NO_EFFECT
     rollout = rollout_report(result, setup, options) if result.rollouts else None
     plan = DrainPlan(timing=options.timing, fixes=options.fixes)

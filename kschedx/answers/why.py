@@ -196,7 +196,12 @@ def _find_pods_in_question(
 
 
 def _build_report(question: WhyQuestion, replays: AllReplays) -> WhyReport:
-    return add_overview_and_doubts(_explain_question(question, replays), replays)
+    report = add_overview_and_doubts(_explain_question(question, replays), replays)
+    if question.with_fixes and report.overview and report.overview[0].placed_count is not None:
+        from kschedx.answers.overview_remedies import with_fix_for_remaining_pods
+
+        return with_fix_for_remaining_pods(report, replays)
+    return report
 
 
 def _explain_question(question: WhyQuestion, replays: AllReplays) -> WhyReport:

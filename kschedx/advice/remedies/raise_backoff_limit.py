@@ -12,13 +12,13 @@ from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.goal import GoalSearch
 from kschedx.base.record import replace
-from kschedx.changes.scenarios.missing_pods import why_workload_failed
 from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.job import Job
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.snapshot import key_of
+from kschedx.replay.simulate.effect_reader import why_workload_failed
 
 
 class RaiseBackoffLimit(Edit):

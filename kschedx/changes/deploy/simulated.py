@@ -141,7 +141,7 @@ class ScriptRun(Scenario):
         result = run(self.control_plane, self.snapshot, change, choices)
         simulated = SimulatedScript(self, result)
         world = result.world
-        if not any(end.has_changed_cluster or end.is_stuck for end in simulated.ends):
+        if not (simulated.changes_cluster or any(end.is_stuck for end in simulated.ends)):
             # The script changes nothing, so what is unknown about the cluster does not affect it.
             world.not_checked.clear()
             return simulated
@@ -219,9 +219,18 @@ class SimulatedScript(Record, dict=True):
         """The writes whose pods are simulated only after the script, such as that of a CronJob."""
         return self._script_end.deferred
 
+    @property
+    def changes_cluster(self) -> bool:
+        """Whether a command changes what pods depend on, or --add-nodes has added nodes.
+
+        New nodes let stuck rollouts go on, whose later pods may preempt others.
+        """
+        has_new_nodes = bool(self.scenario.snapshot.what_if_nodes)
+        return has_new_nodes or any(end.has_changed_cluster for end in self.ends)
+
     @cached_property
     def effects(self) -> tuple[Effect, ...]:
-        if not any(end.has_changed_cluster for end in self.ends):
+        if not self.changes_cluster:
             return ()
         drain = self.as_drain()
         return drain.effects if drain else self.result.effects

@@ -2,7 +2,8 @@
 
 In an incident, people ask `kschedx try` about their own idea, such as deleting a Pending pod. "OK"
 only says that the idea does no harm. This module adds whether it helps. A workload counts as broken
-if it does not get all its pods in a simulation in which nobody does anything.
+if it does not get all its pods in a simulation in which nobody does anything. Several
+broken workloads may race for the room that a command frees, so each order of events is read.
 """
 
 from collections.abc import Iterator
@@ -10,6 +11,7 @@ from collections.abc import Iterator
 from kschedx.base.words import format_count, inflect, join_all
 from kschedx.changes.deploy.simulated import SimulatedScript
 from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.detection.runs import as_script_run
 from kschedx.changes.scenarios.pending_pod import evidence_with_autoscaler, pending_summary
 from kschedx.changes.scenarios.rollout.change import is_under_way
 from kschedx.changes.scenarios.rollout.deadlock import DeadlockCause
@@ -24,6 +26,7 @@ from kschedx.model.cluster.references import ObjectName
 from kschedx.replay.simulate.change import Apply, Change, Settle
 from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.initial_state import InitialState
+from kschedx.replay.simulate.orders import Choices
 from kschedx.replay.simulate.rollout import Rollout, SimulatedRollout
 from kschedx.replay.simulate.run import Result, run
 from kschedx.replay.simulate.world import World
@@ -48,16 +51,33 @@ def broken_workloads(result: ChangeResult, script: SimulatedScript) -> tuple[Bro
     if not troubled or is_unknown or not world.settled:
         return ()
     left_alone = _left_alone(troubled, script)
+    orders = _orders_of_events(result, script)
     broken = []
     for owner in map(Owner.of, troubled):
-        if _why_stuck(owner, left_alone, script) is None:
+        if not _lacks_pods(owner, left_alone, script):
             continue
-        if reason := _why_stuck(owner, script.result, script):
-            if not _rests_only_in_simulation(owner, world):
-                broken.append(BrokenWorkload(ObjectName(*owner), recovers=False, reason=reason))
+        name = ObjectName(*owner)
+        ends = [other.result for other in orders if owner in other.world.store.workloads]
+        stuck_ends = [end for end in ends if _lacks_pods(owner, end, script)]
+        if stuck_ends:
+            if not _rests_only_in_simulation(owner, stuck_ends[0].world):
+                reason = _why_stuck(owner, stuck_ends[0], script)
+                varies = len(stuck_ends) < len(ends)
+                broken.append(
+                    BrokenWorkload(name, recovers=False, reason=reason, depends_on_timing=varies)
+                )
         elif _is_sure_to_recover(owner, result) and (how := _describe_recovery(owner, world)):
-            broken.append(BrokenWorkload(ObjectName(*owner), recovers=True, reason=how))
+            broken.append(BrokenWorkload(name, recovers=True, reason=how))
     return tuple(sorted(broken, key=lambda workload: workload.recovers))
+
+
+def _orders_of_events(result: ChangeResult, script: SimulatedScript) -> list[SimulatedScript]:
+    """Return `script`, and the other simulations of it that have come to rest."""
+    others = [run for run in map(as_script_run, result.runs) if run and run is not script]
+    # A large cluster may get only one run. But broken workloads often wait for the same room.
+    if not (others or result.search.complete) and result.options.order == "both":
+        others = [script.scenario.simulate(Choices(takes_last_option=True))]
+    return [script, *(run for run in others if run.world.settled)]
 
 
 def _rests_only_in_simulation(owner: Owner, world: World) -> bool:
@@ -93,26 +113,35 @@ def _left_alone(workloads: list[Workload], script: SimulatedScript) -> Result:
     return run(scenario.control_plane, scenario.snapshot, change)
 
 
-def _why_stuck(owner: Owner, ended: Result, script: SimulatedScript) -> str | None:
-    """Return a clause on why a workload lacks pods after a simulation; None if it lacks none."""
+def _as_rollout(owner: Owner, ended: Result, script: SimulatedScript) -> SimulatedRollout | None:
+    """Return a simulation as the rollout of a workload; None if its kind has no rollouts."""
+    workload = ended.world.store.workloads[owner]
+    if not isinstance(workload, Rollable):
+        return None
+    plan = Rollout(script.scenario.control_plane, script.scenario.snapshot, (workload,))
+    return SimulatedRollout(plan, ended)
+
+
+def _lacks_pods(owner: Owner, ended: Result, script: SimulatedScript) -> bool:
+    if rollout := _as_rollout(owner, ended, script):
+        return not rollout.succeeds
+    pods = active_pods_of(owner, ended.world.store)
+    return owner in ended.world.blocked.reasons or not all(live.node for live in pods)
+
+
+def _why_stuck(owner: Owner, ended: Result, script: SimulatedScript) -> str:
+    """Return a clause on the cause, for a workload that `_lacks_pods` after a simulation."""
     world = ended.world
-    workload = world.store.workloads[owner]
-    if isinstance(workload, Rollable):
-        plan = Rollout(script.scenario.control_plane, script.scenario.snapshot, (workload,))
-        rollout = SimulatedRollout(plan, ended)
-        if rollout.succeeds:
-            return None
+    if rollout := _as_rollout(owner, ended, script):
         summary = DeadlockCause(rollout, describe(rollout), new_pod=None).summary()
         pod = rollout.stuck_pod
     else:
         pod = next((live for live in active_pods_of(owner, world.store) if not live.node), None)
-        refusal = world.blocked.reasons.get(owner)
         if pod is not None:
             summary = pending_summary(evidence_with_autoscaler(world, pod), f"pod {pod.pod.name}")
-        elif refusal is not None:
-            summary = Summary(refusal.message, symptom="its new pod is refused")
         else:
-            return None
+            refusal = world.blocked.reasons[owner]
+            summary = Summary(refusal.message, symptom="its new pod is refused")
     is_new_and_pending = pod is not None and not (pod.node or world.initial.has_pod(pod))
     return f"its new pod stays Pending: {summary.cause}" if is_new_and_pending else summary.reason
 

@@ -7,14 +7,18 @@ that is briefly down is set apart from a workload that stays down.
 
 from __future__ import annotations
 
-from kschedx.changes.scenarios.missing_pods import has_unknown_roles, why_workload_failed
+from kschedx.changes.scenarios.missing_pods import has_unknown_roles
 from kschedx.changes.verdicts.fragility import Fragility
 from kschedx.changes.verdicts.risk import Risk, RiskCode
 from kschedx.model.cluster.claims import bound_volumes
 from kschedx.model.cluster.majority import lacks_majority
 from kschedx.model.cluster.ownership import workload_kind
 from kschedx.replay.simulate.effect import BARE_POD, Effect
-from kschedx.replay.simulate.effect_reader import active_pods_of, budgets_left_broken
+from kschedx.replay.simulate.effect_reader import (
+    active_pods_of,
+    budgets_left_broken,
+    why_workload_failed,
+)
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
 

@@ -26,10 +26,10 @@ from kschedx.changes.detection.orders import simulate_orders
 from kschedx.changes.detection.refusals.origins import possible_refusals, refusals_in
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
 from kschedx.changes.scenarios.drain.maintenance import SettleNewPods
-from kschedx.changes.scenarios.missing_pods import why_workload_failed
 from kschedx.changes.verdicts.risk import Issue
 from kschedx.model.api.node import Node
 from kschedx.replay.simulate.change import Change
+from kschedx.replay.simulate.effect_reader import why_workload_failed
 from kschedx.replay.simulate.scenario import PlainChange
 
 

@@ -19,7 +19,7 @@ from kschedx.changes.deploy.target import SAME, Target
 from kschedx.changes.detection.next_restart import NextRestarts
 from kschedx.changes.detection.next_runs import NextRuns
 from kschedx.changes.detection.on_delete import OnDeleteReplacements
-from kschedx.changes.detection.runs import rollouts_in
+from kschedx.changes.detection.runs import as_script_run, rollouts_in
 from kschedx.changes.scenarios.drain.report import DrainSummary
 from kschedx.changes.scenarios.rollout.report import Search
 from kschedx.changes.scenarios.summary import Summary
@@ -183,6 +183,14 @@ class ChangeResult(Record, dict=True):
             if any(other is write for other in command.end.writes):
                 return command.line
         return 0
+
+    def succeeds_in_another_order(self, command: CommandResult) -> bool:
+        """Return whether a command that fails in the worst run succeeds in another."""
+        for run in filter(None, map(as_script_run, self.runs)):
+            ends = [end for end in run.ends if end.command == command.end.command]
+            if ends and not any(end.fails for end in ends):
+                return True
+        return False
 
     @property
     def line_of_stuck_drain(self) -> int:

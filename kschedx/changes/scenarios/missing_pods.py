@@ -22,7 +22,7 @@ from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.placement import HOSTNAME, ZONE
 from kschedx.replay.simulate.controllers.facts import Basis
 from kschedx.replay.simulate.controllers.kinds import controller_of
-from kschedx.replay.simulate.effect_reader import active_pods_of
+from kschedx.replay.simulate.effect_reader import active_pods_of, why_workload_failed
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.pod_limit import capacity_if_too_small
 from kschedx.replay.simulate.world import World
@@ -112,11 +112,6 @@ def describe_unreachable_volume(world: World, owner: Owner) -> str:
             disk = f"a disk in zone {zone}" if zone else "a disk"
             return f"claim {claim} has {disk} that no working node can reach"
     return ""
-
-
-def why_workload_failed(world: World, owner: Owner) -> str:
-    """Return why a workload has failed for good, as a Job can; empty if it has not."""
-    return controller_of(world, owner).failure if owner in world.store.workloads else ""
 
 
 def has_unknown_roles(world: World, owner: Owner) -> bool:

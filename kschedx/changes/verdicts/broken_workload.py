@@ -11,8 +11,11 @@ class BrokenWorkload(Record):
 
     workload: ObjectName
     recovers: bool
+    """Whether it gets all its pods in every simulated order of events."""
     reason: str
     """How the workload recovers, or why it stays stuck."""
+    depends_on_timing: bool = False
+    """Whether it recovers in some orders of events, and stays stuck in others."""
 
     @published
     def message(self) -> str:
@@ -23,4 +26,5 @@ class BrokenWorkload(Record):
         """Return `message` with another subject, such as "It"."""
         if self.recovers:
             return f"{subject} recovers: {self.reason}."
-        return f"{subject} stays stuck. {as_sentence_keeping_names(self.reason)}"
+        state = "may stay stuck, depending on timing" if self.depends_on_timing else "stays stuck"
+        return f"{subject} {state}. {as_sentence_keeping_names(self.reason)}"

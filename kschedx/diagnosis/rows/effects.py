@@ -239,6 +239,9 @@ def describe_end_state(effect: Effect) -> str:
     if effect.workload.kind == BARE_POD:
         fate = "has no controller and does not" if effect.always_ends_with_fewer_pods else "may not"
         return f"{name} {fate} come back"
+    if effect.failure:
+        verb = "fails" if effect.always_ends_with_fewer_pods else "may fail"
+        return f"{name} {verb} for good: {effect.failure}"
     if not effect.always_ends_with_fewer_pods:
         after = Range.of(after.min)  # "may end with" names only the worst case
     count = f"{format_range(after.min, after.max)} of {effect.before} pods Ready"

@@ -121,9 +121,12 @@ def describe_victims(harm: Harm, naming: Naming, *, varies: bool = False) -> str
 def _without_own_pods(harm: Harm, outcome: Outcome) -> Harm:
     """Return the harm without the workload's own old pods, which its rollout replaces anyway."""
     others = tuple(loss for loss in harm.losses if loss.workload != outcome.workload)
-    if outcome.drain or not outcome.replaces_pods or others == harm.losses:
+    if outcome.drain or others == harm.losses:
         return harm
     (own_loss,) = (loss for loss in harm.losses if loss not in others)
+    # A Pending pod of the old template may get a node just before a new pod takes its place.
+    if not (outcome.replaces_pods or own_loss.were_pending):
+        return harm
     # The totals for each order of events are gone, so take the tighter of two bounds.
     return replace(
         harm,
@@ -149,7 +152,7 @@ def _victims_and_fates(outcome: Outcome, naming: Naming) -> Iterator[str]:
     yield from _describe_wait_for_node(harm, outcome)
     yield from _describe_lost_work(harm, naming)
     for loss in all_harm.losses:
-        if loss not in harm.losses:
+        if loss not in harm.losses and not loss.were_pending:
             count = format_range(loss.fewest, loss.most)
             yield f"evicts {count} of its own old pods, which the rollout replaces anyway"
     if outcome.cascades:
@@ -182,6 +185,10 @@ def _describe_fate(loss: Loss, effect: Effect | None) -> str:
     """Return the end of a text on one workload's evictions, which says whether it comes back."""
     if loss.workload.kind == BARE_POD:
         return ", which has no controller and would not come back"
+    if effect and effect.failure:
+        # After "may evict", the sentence is about the worst case already.
+        verb = "fails" if loss.fewest_pending or not loss.fewest else "may fail"
+        return f", and the {loss.workload.kind} {verb} for good: {effect.failure}"
     if loss.were_pending:
         return f" after {inflect(loss.most, 'it has', 'they have')} started"
     if loss.most_pending >= loss.of and (loss.fewest_pending >= loss.of or loss.of == 1):
@@ -256,6 +263,9 @@ def _describe_lost_pods(loss: Loss, naming: Naming) -> str:
     workload = workload_in_words(loss.workload, naming)
     if loss.workload.kind == BARE_POD:
         return f"{perhaps}{workload}"
+    if loss.were_pending:  # `of` leaves out its other Pending pods
+        pods = format_range(loss.fewest, loss.most, format_count(loss.most, "Pending pod"))
+        return f"{pods} of {workload}"
     if loss.of == 1:
         return f"{perhaps}the only pod of {workload}"
     if loss.fewest == loss.of:

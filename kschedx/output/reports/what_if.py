@@ -120,7 +120,11 @@ class ScriptReport(WhatIfReport, kw_only=True):
         elif recovering:
             names = [str(broken.workload) for broken in recovering]
             sentences.append(f"{join_few_names(names)} recover.")
-        if names := [str(one.workload) for one in self.already_broken if not one.recovers]:
+        if names := [str(one.workload) for one in self.already_broken if one.depends_on_timing]:
+            verb = inflect(len(names), "recovers", "recover")
+            sentences.append(f"Timing decides whether {join_few_names(names)} {verb}.")
+        not_helped = (b for b in self.already_broken if not (b.recovers or b.depends_on_timing))
+        if names := [str(broken.workload) for broken in not_helped]:
             sentences.append(
                 f"{join_few_names(names)} {inflect(len(names), 'stays', 'stay')} stuck."
             )

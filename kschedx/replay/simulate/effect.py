@@ -69,6 +69,8 @@ class Effect(Record):
     """The longest total time without a Ready pod, not counting an outage that never ends."""
     dip_seconds: Hidden[int] = 0
     """Like `down_seconds`, but the total time with fewer Ready pods than `expected`."""
+    failure: Hidden[str] = ""
+    """Why the loss of a pod fails the workload for good, as it can a Job; empty if it does not."""
 
     @property
     def expected(self) -> int:
@@ -225,6 +227,7 @@ def _combine_for_workload(effects: Sequence[Effect], order_count: int) -> Effect
         broken_budgets=tuple(sorted({key for effect in effects for key in effect.broken_budgets})),
         # `max` picks one reason that is not empty, if there is any.
         not_checked=max(effect.not_checked for effect in effects),
+        failure=max(effect.failure for effect in effects),
         unplaced=max(effect.unplaced for effect in effects),
         down_seconds=max(effect.down_seconds for effect in effects),
         dip_seconds=max(effect.dip_seconds for effect in effects),

@@ -112,7 +112,10 @@ class EffectReader(Record, dict=True):
     def _bound_at_start(self) -> set[str]:
         """The keys of the Pending pods that got a node before the change began."""
         first_events = self.world.events[: self.world.events_at_start]
-        return {event.pod.key for event in first_events if event.code == "bound"}
+        bindings = (event for event in first_events if event.code == "bound")
+        # The nodes of --add-nodes are a part of what the user asks about.
+        added = self.world.snapshot.what_if_nodes
+        return {event.pod.key for event in bindings if event.node not in added}
 
     def _is_touched(self, owner: Owner) -> bool:
         """Return whether the change has stopped, added or scheduled a pod of the workload."""
@@ -195,6 +198,7 @@ class EffectReader(Record, dict=True):
             is_subject=is_subject,
             down_seconds=_seconds_below(min(ready_before, 1), timeline),
             dip_seconds=_seconds_below(min(ready_before, wanted), timeline),
+            failure=why_workload_failed(world, owner) if stops else "",
         )
         obstacle = world.starts.doubts.get(owner)
         return effect.without_recovery(obstacle.clause) if obstacle and effect.dips else effect
@@ -414,6 +418,11 @@ def workload_display_name(owner: Owner, pods: Sequence[LivePod], state: InitialS
         return ObjectName(*owner)
     kind, name = workload_kind_and_name(pods[0].pod, state.snapshot)
     return ObjectName(kind, owner.namespace, name)
+
+
+def why_workload_failed(world: World, owner: Owner) -> str:
+    """Return why a workload has failed for good, as a Job can; empty if it has not."""
+    return controller_of(world, owner).failure if owner in world.store.workloads else ""
 
 
 def why_no_controller(owner: Owner) -> str:

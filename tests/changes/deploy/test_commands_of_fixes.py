@@ -435,3 +435,23 @@ def test_only_a_new_quota_loses_its_wrong_count(script, is_counted_anew, tmp_pat
     report = tried_on(MISCOUNTED, f"{script}\nkubectl rollout status deploy/launcher -n prod")
 
     assert (verdict(report) == "ok") == is_counted_anew
+
+
+def racing_for_cordoned_node():
+    cordoned = {**node("n1", "2"), "spec": {"unschedulable": True}}
+    return [cordoned, *deployment("web", "2", ""), *stateful_set("db", "2", "")]
+
+
+def test_workloads_that_race_for_the_freed_room_are_not_said_to_recover_or_stay_stuck():
+    report = tried(racing_for_cordoned_node(), "kubectl uncordon n1")
+
+    fates = [(one["recovers"], one["dependsOnTiming"]) for one in report["alreadyBroken"]]
+    assert fates == [(False, True), (False, True)]
+    assert "Timing decides whether" in report["message"]
+
+
+@pytest.mark.parametrize("target", ["sts/db", "deploy/web"])
+def test_wait_for_a_workload_that_may_lose_a_race_only_may_get_stuck(target):
+    script = f"kubectl uncordon n1 && kubectl rollout status {target}"
+
+    assert "rollout status may get stuck" in tried(racing_for_cordoned_node(), script)["message"]

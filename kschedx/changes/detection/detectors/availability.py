@@ -22,7 +22,6 @@ from kschedx.changes.scenarios.missing_pods import (
     has_unknown_roles,
     why_pods_are_missing,
     why_undecided,
-    why_workload_failed,
 )
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.verdicts.assessment import Assessment
@@ -46,7 +45,12 @@ from kschedx.model.snapshot.kinds import BY_TYPE, OPERATOR_KINDS
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.apiserver.write import Write
 from kschedx.replay.simulate.effect import BARE_POD, Effect
-from kschedx.replay.simulate.effect_reader import WorkloadPods, active_pods_of, budgets_left_broken
+from kschedx.replay.simulate.effect_reader import (
+    WorkloadPods,
+    active_pods_of,
+    budgets_left_broken,
+    why_workload_failed,
+)
 from kschedx.replay.simulate.events import Disruption
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World

@@ -16,7 +16,6 @@ from kschedx.changes.scenarios.drain.report import DrainOutcome
 from kschedx.changes.scenarios.missing_pods import (
     why_pods_are_missing,
     why_undecided,
-    why_workload_failed,
 )
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.verdicts.origin import RiskOrigin
@@ -32,6 +31,7 @@ from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.references import ObjectName
 from kschedx.replay.simulate.effect import BARE_POD
+from kschedx.replay.simulate.effect_reader import why_workload_failed
 
 
 def detect(change: ChangeResult) -> Iterator[Risk]:
@@ -136,9 +136,13 @@ def _stuck_commands(change: ChangeResult) -> Iterator[Risk]:
         request = command.end.request
         line = command.line
         if wait := command.endless_wait():
-            clause = f"{command.end.command.name} would get stuck"
+            is_certain = not change.succeeds_in_another_order(command)
+            verb = certainty_verb(is_certain=is_certain)
+            clause = f"{command.end.command.name} {verb} get stuck"
             workload, why = wait
-            yield Risk(RiskCode.STUCK, workload, clause, why.reason, rows=why.rows, line=line)
+            yield Risk(
+                RiskCode.STUCK, workload, clause, why.reason, is_certain, rows=why.rows, line=line
+            )
         # A read-only command such as `kubectl get --watch` keeps later commands from running.
         if request.never_ends and (clause := command.interruption_clause):
             is_certain = not request.is_interruption_uncertain

@@ -34,6 +34,9 @@ from kschedx.diagnosis.explain.remark import Remark, make_remark
 from kschedx.diagnosis.explain.reported.agreement import parse_fit_error
 from kschedx.diagnosis.explain.reported.recorded import quoted_reason, recorded_message
 from kschedx.diagnosis.explain.situation import Situation
+from kschedx.diagnosis.rows.evictions import eviction_rows
+from kschedx.diagnosis.rows.naming import Naming
+from kschedx.diagnosis.rows.outcomes import what_stops_the_rest
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.node import Node, NodeCondition
 from kschedx.model.api.pod import Pod
@@ -426,6 +429,25 @@ def _was_handled(pod: Pod) -> bool:
     return owner is not None and owner.kind != "Node"
 
 
+def _rows_on_later_pods(evidence: Evidence) -> Iterator[Row]:
+    """Yield whom the workload's later pods evict, and what stops them, if the user adds room.
+
+    Room for this pod lets a stuck rollout go on, but may not be enough for the rest of it.
+    """
+    simulations = evidence.waiting_simulations
+    is_what_if = evidence.snapshot.has_what_if_changes and evidence.pod_exists
+    if simulations is None or not (is_what_if and evidence.is_featured):
+        return
+    outcome = simulations.outcome_for(evidence.pod)
+    if outcome is None or outcome.not_checked:
+        return
+    naming = Naming(evidence.cluster, evidence.pod.namespace)
+    yield from eviction_rows(outcome, naming, Label.PREEMPTION)
+    if obstacle := what_stops_the_rest(outcome, naming):
+        condition = "depending on timing, " if outcome.may_fail else ""
+        yield Row(Label.THEN, f"{condition}{obstacle}", is_replayed=True)
+
+
 class FitsNow(Diagnosis):
     """The pod fits a node. A Pending pod waits only for the scheduler's next attempt."""
 
@@ -461,6 +483,7 @@ class FitsNow(Diagnosis):
             yield Row(Label.NODES, f"it is nominated for {self.nodes[0]}, which is tried first")
         if waited := overdue_wait_seconds(evidence):
             yield _long_wait_row(waited)
+        yield from _rows_on_later_pods(evidence)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         is_real = evidence.pod.metadata.uid and not evidence.snapshot.has_what_if_changes
