@@ -3,9 +3,11 @@
 A pod is held if it never enters the scheduling queue, for example because of a scheduling gate.
 Usually a simulation can say that such a pod stays Pending. But if the pod belongs to a scheduler
 that kschedx does not model, or waits for objects that were not read, its fate is unknown.
+A misspelt "default-scheduler" is no such scheduler.
 """
 
 from kschedx.model.api.optional import RESOURCE_CLAIM_TEMPLATE
+from kschedx.model.cluster.scheduler_names import misspells_default_scheduler
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.cause import SnapshotLacks
 from kschedx.replay.engine.causes.optional import DEVICE_CLAIM_PENDING
@@ -27,4 +29,6 @@ def why_held_is_unknown(live: LivePod, held: PluginResult, snapshot: Snapshot) -
         # The pod waits for a ResourceClaim, which a template that was not read may provide.
         return SnapshotLacks("ResourceClaimTemplate", namespace=namespace).sentence()
     # If no plugin holds the pod, its `schedulerName` is that of another scheduler.
-    return "" if held.plugin else cause.sentence()
+    if held.plugin or misspells_default_scheduler(live.pod.spec.scheduler_name, snapshot):
+        return ""
+    return cause.sentence()

@@ -30,6 +30,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.attachments import AttachedElsewhere
 from kschedx.model.cluster.names import relative_name
 from kschedx.model.cluster.needs import NeedKind
+from kschedx.model.cluster.scheduler_names import misspells_default_scheduler
 from kschedx.model.cluster.start_obstacles import StartObstacle
 from kschedx.model.snapshot.kinds import BY_NAME
 from kschedx.model.snapshot.snapshot import key_of
@@ -56,20 +57,23 @@ class PendingPods(Record):
     def held_reason(self) -> str:
         """The reason why the scheduler does not try to place the pods, such as a scheduling gate.
 
-        Empty if it does try.
+        Empty if it does try, or if a misspelt schedulerName makes it certain that none ever will.
         """
         held = self.first_pod.attempt.held
         situation = self.first_pod.evidence.situation
         if held is None or situation is Situation.REJECTED_BEFORE_NODES:
             return ""
         if isinstance(held.causes[0], SchedulerNotServed):
+            evidence = self.first_pod.evidence
+            if misspells_default_scheduler(evidence.pod.spec.scheduler_name, evidence.snapshot):
+                return ""
             # The diagnosis of this case speaks of what a real pod has recorded, and there is none.
             return held.causes[0].sentence()
         return self.first_pod.reason
 
     @property
     def is_rejected(self) -> bool:
-        """Whether it is certain that the scheduler tries to place the pods and finds no node."""
+        """Whether it is certain that no scheduler finds a node for the pods."""
         return not self.unknown_reason and not self.held_reason
 
 

@@ -21,6 +21,7 @@ from kschedx.model.cluster.clock import format_duration, grace_period
 from kschedx.model.cluster.daemon_pods import pin_to_node
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.rollbacks import returns_to_running_revision
+from kschedx.model.cluster.scheduler_names import misspells_default_scheduler
 from kschedx.replay.simulate.autoscaler import current_cluster_view
 from kschedx.replay.simulate.change import waits_for_deletion
 from kschedx.replay.simulate.controllers.facts import Basis
@@ -113,6 +114,8 @@ def _stops_in_any_order(simulated: SimulatedRollout) -> bool:
     # The pod has a node. The order is irrelevant only if it is a new pod that cannot start.
     if stuck_pod.node:
         return stuck_pod.uid in world.cannot_start and stuck_pod in simulated.new_pods
+    if misspells_default_scheduler(stuck_pod.pod.spec.scheduler_name, world.snapshot):
+        return True
     old_pods = [live for live in simulated.old_pods if live.node]
     if len(old_pods) > _MAX_REPLAYED_NODES or not world.scheduler.serves(stuck_pod.view):
         return False

@@ -7,11 +7,10 @@ on the pod. Each `recognize` returns None unless its diagnosis applies. A pod wi
 exist yet: it comes from a manifest or a simulation.
 """
 
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterator
 from typing import Self
 
 from kschedx.base.record import replace
-from kschedx.base.similar import likely_intended_name
 from kschedx.base.words import inflect, join_few_names, join_names
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.foreign_rules import ForeignRule
@@ -36,7 +35,7 @@ from kschedx.model.cluster.claims import claim_name, storage_class_name, volume_
 from kschedx.model.cluster.events import ReportedMessage, latest_event
 from kschedx.model.cluster.needs import Need
 from kschedx.model.cluster.ownership import is_one_per_node
-from kschedx.model.cluster.programs import programs_of
+from kschedx.model.cluster.scheduler_names import has_placed_pods, intended_scheduler
 from kschedx.model.ecosystem.node_kinds import (
     EFS_DRIVER,
     FARGATE_RESTRICTIONS,
@@ -48,7 +47,6 @@ from kschedx.model.ecosystem.schedulers import (
     GANG_KEYS,
     QUEUE_KEYS,
     SCHEDULERS,
-    WELL_KNOWN,
     Independent,
 )
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -311,17 +309,9 @@ class UnknownScheduler(Diagnosis):
         if cause is None:
             return None
         name = cause.scheduler_name
-        pods = evidence.snapshot.all(Pod).values()
-        if any(pod.spec.node_name and pod.spec.scheduler_name == name for pod in pods):
+        if has_placed_pods(name, evidence.snapshot):
             return cls(name, "", in_use=True)
-        other_names = {*(pod.spec.scheduler_name for pod in pods), *cause.served} - {name, ""}
-        similar = _likely_intended_scheduler(name, other_names) or _likely_intended_scheduler(
-            name, WELL_KNOWN
-        )
-        # The name is no typo if something in the cluster, such as a Deployment, is named after it.
-        programs = programs_of(evidence.snapshot) if similar else ()
-        is_installed = any(program.name.startswith(name) for program in programs)
-        return cls(name, "" if is_installed else similar, in_use=False)
+        return cls(name, intended_scheduler(name, cause.served, evidence.snapshot), in_use=False)
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
@@ -378,25 +368,6 @@ class UnknownScheduler(Diagnosis):
     def meant_values(self, evidence: Evidence) -> Iterator[MeantValue]:
         if self.similar == DEFAULT_NAME:
             yield MeantValue("schedulerName", self.scheduler_name, DEFAULT_NAME)
-
-
-def _likely_intended_scheduler(name: str, candidates: Iterable[str]) -> str:
-    """Return the one of `candidates` that the scheduler name seems to misspell; or ""."""
-    if name == "kube-scheduler":
-        return DEFAULT_NAME  # the program is kube-scheduler, but pods call it default-scheduler
-    # A name such as volcano-2 is more likely a second installation than a typo.
-    if name in WELL_KNOWN or name[-1:].isdigit():
-        return ""
-    stem = name.removesuffix("-scheduler")
-    # A stem as short as that of ai-scheduler is a name of its own, and no typo of kai-scheduler.
-    if len(stem) <= 2:  # noqa: PLR2004
-        return ""
-    by_stem = {candidate.removesuffix("-scheduler"): candidate for candidate in candidates}
-    similar = by_stem.get(stem) or by_stem.get(likely_intended_name(stem, by_stem))
-    if similar:
-        return similar
-    # Without the suffix "-scheduler", the typo may be in that suffix.
-    return likely_intended_name(name, candidates) if stem == name else ""
 
 
 def _is_untried(pod: Pod) -> bool:
