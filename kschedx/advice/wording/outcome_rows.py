@@ -97,7 +97,8 @@ def _result_rows(
         yield result_row(f"at best, {text}")
         yield Row(Label.UNSURE, why_uncertain(outcome, wording))
     elif obstacle := what_stops_the_rest(outcome, wording):
-        yield result_row(f"{text}: {obstacle}")
+        link = ", but" if outcome.has_only_start_left else ":"
+        yield result_row(f"{text}{link} {obstacle}")
     else:
         yield result_row(text)
     # A nominated pod gets its node with or without the fix.

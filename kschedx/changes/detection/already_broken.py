@@ -23,6 +23,7 @@ from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.ownership import Owner, is_custom_workload
 from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.start_obstacles import StartObstacle
 from kschedx.replay.simulate.change import Apply, Change, Settle
 from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.initial_state import InitialState
@@ -54,7 +55,10 @@ def broken_workloads(result: ChangeResult, script: SimulatedScript) -> tuple[Bro
     orders = _orders_of_events(result, script)
     broken = []
     for owner in map(Owner.of, troubled):
-        if not _lacks_pods(owner, left_alone, script):
+        # Left alone, a refused Job tries no new pod, so only the script shows what else it lacks.
+        had_no_pod = not active_pods_of(owner, world.initial.store)
+        cannot_start = had_no_pod and _start_obstacle(owner, world) is not None
+        if not (cannot_start or _lacks_pods(owner, left_alone, script)):
             continue
         name = ObjectName(*owner)
         ends = [other.result for other in orders if owner in other.world.store.workloads]
@@ -122,9 +126,17 @@ def _as_rollout(owner: Owner, ended: Result, script: SimulatedScript) -> Simulat
     return SimulatedRollout(plan, ended)
 
 
+def _start_obstacle(owner: Owner, world: World) -> StartObstacle | None:
+    """Return what keeps a pod of the workload from starting on its node; None if nothing does."""
+    obstacles = (world.cannot_start.get(live.uid) for live in active_pods_of(owner, world.store))
+    return next(filter(None, obstacles), None)
+
+
 def _lacks_pods(owner: Owner, ended: Result, script: SimulatedScript) -> bool:
     if rollout := _as_rollout(owner, ended, script):
         return not rollout.succeeds
+    if _start_obstacle(owner, ended.world):
+        return True
     pods = active_pods_of(owner, ended.world.store)
     return owner in ended.world.blocked.reasons or not all(live.node for live in pods)
 
@@ -139,6 +151,8 @@ def _why_stuck(owner: Owner, ended: Result, script: SimulatedScript) -> str:
         pod = next((live for live in active_pods_of(owner, world.store) if not live.node), None)
         if pod is not None:
             summary = pending_summary(evidence_with_autoscaler(world, pod), f"pod {pod.pod.name}")
+        elif obstacle := _start_obstacle(owner, world):
+            summary = Summary(obstacle.clause, symptom=f"its pod {obstacle.predicate}")
         else:
             refusal = world.blocked.reasons[owner]
             summary = Summary(refusal.message, symptom="its new pod is refused")

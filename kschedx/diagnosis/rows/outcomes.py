@@ -67,6 +67,8 @@ def what_stops_the_rest(outcome: Outcome, naming: Naming) -> str:
     # A numbered pod, such as db-2 of a StatefulSet, has a name that the user knows.
     if stop.pod and workload_kind(outcome.workload.kind).has_ordinals:
         return describe_stop(stop, naming.name(stop.pod))
+    if outcome.has_only_start_left:
+        return describe_stop(stop, "it" if outcome.waiting == 1 else "a new pod")
     if stop.code is StopCode.NO_NODE and not outcome.nodes:
         return "the pod still fits no node"
     if stop.code is not StopCode.NO_NODE or outcome.replaces_pods:

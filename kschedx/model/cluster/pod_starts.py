@@ -12,11 +12,15 @@ from kschedx.base.record import Record, cached_property
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod, PodSpec
 from kschedx.model.api.storage import PersistentVolumeClaim
+from kschedx.model.api.workloads.revision import Revision
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload, runs_on_schedule, runs_to_completion
 from kschedx.model.cluster.claims import FILESYSTEM
-from kschedx.model.cluster.ownership import template_of, templates_of
+from kschedx.model.cluster.ownership import pods_of, template_of, templates_of
 from kschedx.model.cluster.required_objects import RequiredObjects, has_only_ready_pods
+from kschedx.model.cluster.rollbacks import rolled_back_to
 from kschedx.model.cluster.start_obstacles import PodToStart, StartObstacle, obstacles_in
+from kschedx.model.cluster.started_pods import sources_of
 from kschedx.model.ecosystem.repository_tools import BUILT_IMAGE_PREFIXES
 from kschedx.model.snapshot.admission.start_settings import StartSettings, start_settings_of
 from kschedx.model.snapshot.admission.unread_fields import DRAFT_ANNOTATION
@@ -100,6 +104,10 @@ class PodStart(Record, dict=True):
         if stored is None or not has_only_ready_pods(stored, real_cluster):
             return False
         # All pods of the old version are Ready. So an obstacle that it has too does no harm.
+        if isinstance(stored, Rollable):
+            running = sources_of(pods_of(real_cluster, stored), stored, real_cluster)[0]
+            if isinstance(running, Revision):  # no pod has the workload's present template
+                stored = rolled_back_to(stored, running, real_cluster)
         settings = start_settings_of(stored, real_cluster)
         return obstacle in self._apply_kubelet_rules(
             stored, template_of(stored).spec, settings, real_cluster

@@ -5,6 +5,9 @@ usually has no Secrets, so the answer rests on indirect evidence. An object is t
 simulated change writes it, if it was read, or if a Ready pod requires it. It counts as missing only
 if the change takes it away, or if its kind was really read. Otherwise it is in doubt.
 
+What the workload required before the change is assumed to exist too, unless its kubelets report it
+as missing, or a dump lacks it and no pod has ever started with it.
+
 The option `--read-keys` reads the names of the keys from the cluster. What it finds counts more
 than a Ready pod, which may have started before the object was deleted.
 
@@ -29,6 +32,7 @@ from kschedx.model.cluster.revisions import revisions_of
 from kschedx.model.cluster.rollbacks import has_ready_pod
 from kschedx.model.cluster.start_obstacles import KeyMismatch, StartObstacle
 from kschedx.model.cluster.start_progress import StartProgress
+from kschedx.model.cluster.started_pods import has_started, sources_of
 from kschedx.model.snapshot.admission.requirements import (
     RequiredObject,
     binary_keys_in,
@@ -61,13 +65,18 @@ class RequiredObjects(Record, dict=True):
     source: Object
     """The workload or pod whose requirements are checked."""
     stored: Object | None
-    """The workload before the change; None if it is new. What it required is assumed to exist."""
+    """The workload before the change; None if it is new.
+
+    What it required is assumed to exist, unless the input shows otherwise.
+    """
     cluster: Snapshot
     """The cluster after the change."""
 
     def missing_object_obstacles(self) -> Iterator[StartObstacle]:
         """Yield an obstacle for each required object or key that is missing or in doubt."""
-        has_evidence = self.cluster.rewritten or self.cluster.read_keys
+        has_evidence = (
+            self.cluster.rewritten or self.cluster.read_keys or self._missing_before_change
+        )
         if self.source is self.stored and not has_evidence:
             return  # the workload is unchanged, and nothing shows that it lacks anything
         for wanted in dict.fromkeys(self._requirements()):
@@ -223,7 +232,7 @@ class RequiredObjects(Record, dict=True):
 
     @cached_property
     def _missing_before_change(self) -> set[RequiredObject]:
-        return _reported_missing(self.stored, self.cluster.as_read or self.cluster)
+        return _known_missing(self.stored, self.cluster.as_read or self.cluster)
 
     @cached_property
     def _required_by_ready_pods(self) -> set[RequiredObject]:
@@ -232,6 +241,68 @@ class RequiredObjects(Record, dict=True):
 
 def _is_among(wanted: RequiredObject, missing: set[RequiredObject]) -> bool:
     return wanted in missing or wanted.without_key in missing
+
+
+def _known_missing(item: Object | None, cluster: Snapshot) -> set[RequiredObject]:
+    """Return the objects and keys that a stored workload requires, and that it lacks already."""
+    if item is None:
+        return set()
+    return _reported_missing(item, cluster) | _missing_in_dump(item, cluster)
+
+
+def _missing_in_dump(item: Object, cluster: Snapshot) -> set[RequiredObject]:
+    """Return what a workload requires and a dump lacks, unless a pod has started with it."""
+    namespace = item.namespace
+    # Without all pods, the input cannot show that none has started.
+    if not cluster.unread_objects or cluster.lacks_pods or not cluster.read(Pod, namespace):
+        return set()
+    required = requirements_met_by_running(item, cluster)
+    absent = {wanted for wanted in required if _dump_lacks(wanted, namespace, cluster)}
+    if not absent:
+        return absent
+    proven = _required_by_started_pods(item, cluster)
+    # If the dump lacks an object with which a pod has started, it may have only some of that kind.
+    partly_listed = {
+        wanted.kind
+        for wanted in proven
+        if not wanted.key and _dump_lacks(wanted, namespace, cluster)
+    }
+    return {wanted for wanted in absent - proven if wanted.kind not in partly_listed}
+
+
+def _dump_lacks(wanted: RequiredObject, namespace: str, cluster: Snapshot) -> bool:
+    """Return whether a dump has objects of the wanted kind, but not that object or its key."""
+    if wanted.without_key == _ROOT_CA.without_key:
+        return False
+    document = cluster.unread_object(wanted.kind, namespace, wanted.name)
+    if document is None:
+        return cluster.has_listed(wanted.kind, namespace)
+    # Somebody may have removed the data before sharing the dump.
+    keys = data_keys_in(document)
+    return bool(wanted.key and keys) and wanted.key not in keys
+
+
+def _required_by_started_pods(item: Object, cluster: Snapshot) -> set[RequiredObject]:
+    """Return the requirements of all pods in the namespace of `item` that have ever started."""
+    workloads: list[Object] = [] if isinstance(item, APPLIED_WORKLOADS) else [item]
+    for kind in APPLIED_WORKLOADS:
+        workloads += cluster.in_namespace(kind, item.namespace).values()
+    required: set[RequiredObject] = set()
+    for workload in workloads:
+        for source in _sources_of_started_pods(workload, cluster):
+            required |= requirements_met_by_running(source, cluster)
+    return required
+
+
+def _sources_of_started_pods(item: Object, cluster: Snapshot) -> Iterator[Object]:
+    """Yield the revisions of a workload, or the workload itself, that have had a started pod."""
+    if isinstance(item, Pod) and has_started(item):
+        yield item
+    if not isinstance(item, Workload):
+        return
+    yield from sources_of(filter(has_started, pods_of(cluster, item)), item, cluster)
+    if item.run_counts.succeeded:  # the pods of a Job that has succeeded may be gone
+        yield item
 
 
 def _reported_missing(item: Object | None, cluster: Snapshot) -> set[RequiredObject]:
@@ -269,7 +340,7 @@ def worst_lost_requirement(item: Object, cluster: Snapshot) -> StartObstacle | N
     obstacles = RequiredObjects(
         source=item, stored=item, cluster=cluster
     ).missing_object_obstacles()
-    missing = _reported_missing(item, cluster.as_read or cluster)
+    missing = _known_missing(item, cluster.as_read or cluster)
     losses = (
         obstacle
         for obstacle in obstacles
@@ -284,7 +355,8 @@ def required_by_ready_pods(cluster: Snapshot, namespace: str) -> set[RequiredObj
     for kind in APPLIED_WORKLOADS:
         for workload in cluster.in_namespace(kind, namespace).values():
             if has_only_ready_pods(workload, cluster):
-                required |= requirements_met_by_running(workload, cluster)
+                for source in sources_of(pods_of(cluster, workload), workload, cluster):
+                    required |= requirements_met_by_running(source, cluster)
             # During a rollout, the old pods show what their own revision requires.
             for revision in _older_revisions_with_ready_pods(workload, cluster):
                 required |= requirements_met_by_running(revision, cluster)

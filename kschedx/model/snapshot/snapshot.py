@@ -290,7 +290,8 @@ class Snapshot(Record):
     unread_objects: Mapping[tuple[str, str, str], Original] = field(default_factory=dict)
     """A dump's objects of kinds that kschedx has no type for, by kind, namespace and name.
 
-    A custom kind is named "KIND.GROUP". These objects are never saved.
+    A custom kind is named "KIND.GROUP". These objects are never saved. A command that writes no
+    object keeps only the ConfigMaps and Secrets.
     """
     unknown: Mapping[tuple[type[Object], str], frozenset[str]] = field(default_factory=dict)
     """The fields that the input, such as pasted output of kubectl, does not show of an object.

@@ -69,8 +69,16 @@ def _with_added(snapshot: Snapshot, added: Snapshot) -> Snapshot:
     server.put(added)
     items = (item for by_key in added.objects.values() for item in by_key.values())
     names = sorted((item.kind_name, item.namespace, item.name) for item in items)
+    # A ConfigMap or Secret joins those of a dump. Alone, it would pass for the only one there is.
+    configuration = {
+        (kind, namespace, name): original
+        for (kind, namespace, name), original in added.unread_objects.items()
+        if any(listed == kind for listed, _, _ in snapshot.unread_objects)
+        and (not namespace or snapshot.has_listed(kind, namespace))
+    }
     return replace(
         server.snapshot,
+        unread_objects={**snapshot.unread_objects, **configuration},
         what_if_added=(*snapshot.what_if_added, *names),
         notes=(*snapshot.notes, *added.notes),
         minor_notes=snapshot.minor_notes | added.minor_notes,

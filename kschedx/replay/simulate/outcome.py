@@ -353,6 +353,12 @@ class Outcome(Record):
         return self.reaches_goal and not self.harm.most
 
     @property
+    def has_only_start_left(self) -> bool:
+        """Whether all waiting pods get a node without a rollout, but one of them cannot start."""
+        cannot_start = self.stop is not None and self.stop.code is StopCode.CANNOT_START
+        return cannot_start and not self.replaces_pods and 0 < self.waiting == self.placed
+
+    @property
     def may_fail(self) -> bool:
         """Whether the goal is reached only in some orders of events."""
         return self.best.reaches_goal and not self.reaches_goal

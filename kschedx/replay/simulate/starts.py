@@ -3,22 +3,26 @@
 A simulated change, such as `kubectl apply`, can create pods that get a node but never become Ready,
 for example because a Secret is missing. Such a reason is a `StartObstacle`. A certain obstacle
 stops the pod in the simulation. With an uncertain one, the pod starts, and the obstacle is kept as
-a doubt that the answer can mention.
+a doubt that the answer can mention. An unchanged template is checked too, unless one of its pods
+has really started: a refused or Pending pod may hide a missing ConfigMap.
 
 A snapshot's `rewritten` has the Secrets and ConfigMaps that the simulated change writes. Its
 `may_gain_objects` has the namespaces in which a new Job or operator may create further ones.
 """
 
 from collections.abc import Hashable
+from typing import NamedTuple
 
 from kschedx.base.record import replace
 from kschedx.model.api.core import ServiceAccount
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.pod_starts import PodStart
 from kschedx.model.cluster.required_objects import deleted_account_obstacles
 from kschedx.model.cluster.start_obstacles import OS_LABEL, StartObstacle
+from kschedx.model.cluster.started_pods import has_started, sources_of
 from kschedx.model.snapshot.admission.requirements import REQUIRES_ANNOTATION
 from kschedx.model.snapshot.admission.start_settings import START_ANNOTATION, start_settings_of
 from kschedx.model.snapshot.admission.unread_fields import DRAFT_ANNOTATION
@@ -26,6 +30,15 @@ from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.store import ObjectStore
+
+
+class _TemplateHistory(NamedTuple):
+    """What the cluster shows of a pod template that the simulated change has not written."""
+
+    source: Object
+    """The workload, or its earlier revision, that has the template's probes and references."""
+    has_started: bool
+    """Whether a real pod of the template has started."""
 
 
 class StartChecks:
@@ -41,6 +54,8 @@ class StartChecks:
         """For each template, the cluster in which it was last checked, and the obstacles there."""
         self._checks_with_doubts: dict[Owner, PodStart] = {}
         """For each workload in `doubts`, the check that can be repeated to settle the doubt."""
+        self._histories: dict[tuple[Owner | None, str], _TemplateHistory] = {}
+        """By a pod's controller and revision label, the results of `_history_of`."""
         self.created_accounts: set[str] = set()
         """The keys of the ServiceAccounts that the simulated change has written."""
         self.doubts: dict[Owner, StartObstacle] = {}
@@ -70,16 +85,24 @@ class StartChecks:
         owner = _workload_or_pod(live, self._store)
         source = self._source_of_settings(live)
         original = self._initial.store.workloads.get(owner)
-        is_workload_unchanged = source is original and self._store.workloads.get(owner) is original
-        # The pods of an unchanged workload are assumed to start, unless the objects that they
-        # refer to have changed, or the keys of those objects were read (--read-keys).
-        if is_workload_unchanged and not (
+        stored: Object | None = original
+        history = None  # stays None if the change has written the pod's template
+        if original is not None and source is original:
+            known = self._history_of(live, original)
+            source = stored = known.source
+            if source is not original or self._store.workloads.get(owner) is original:
+                history = known
+        is_proven = history is not None and history.has_started
+        # A stored template raises no doubt, unless the objects that it refers to have changed, or
+        # the keys of those objects were read (--read-keys).
+        is_as_before = history is not None and not (
             cluster.read_keys or self.required_objects_changed(cluster)
-        ):
+        )
+        if is_as_before and is_proven:
             return None
 
         operating_systems = frozenset(filter(None, [node.labels.get(OS_LABEL)]))
-        check = PodStart(source, live.pod.spec, original, cluster, operating_systems)
+        check = PodStart(source, live.pod.spec, stored, cluster, operating_systems)
         annotations = source.metadata.annotations
         images = (container.image for container in live.pod.spec.containers)
         template_key = (
@@ -91,14 +114,28 @@ class StartChecks:
             *images,
         )
         for obstacle in self._cached_obstacles(template_key, check):
+            if is_proven and stored is not original and not obstacle.need:
+                continue  # the pods of that earlier revision run with these settings
             # A CI pipeline may still fill in the image and the references of a draft. Such a
             # placeholder is only a doubt, so that it does not hide what goes wrong afterwards.
             is_placeholder = annotations.get(DRAFT_ANNOTATION) and obstacle.may_be_filled_in
             if obstacle.is_certain and not is_placeholder:
                 return obstacle
-            self.doubts.setdefault(owner, obstacle)
-            self._checks_with_doubts[owner] = check
+            if not is_as_before:
+                self.doubts.setdefault(owner, obstacle)
+                self._checks_with_doubts[owner] = check
         return None
+
+    def _history_of(self, live: LivePod, workload: Workload) -> _TemplateHistory:
+        """Return what the cluster shows of the template of a stored workload's new pod."""
+        key = live.owner, live.revision
+        if key not in self._histories:
+            pods = self._initial.store.pods_of(live.owner) if live.owner else []
+            self._histories[key] = _TemplateHistory(
+                sources_of([live.pod], workload, self._initial.snapshot)[0],
+                any(has_started(old.pod) for old in pods if old.revision == live.revision),
+            )
+        return self._histories[key]
 
     def _cached_obstacles(self, template_key: Hashable, check: PodStart) -> list[StartObstacle]:
         """Return a template's obstacles. Run `check` only if no earlier result still holds."""

@@ -28,6 +28,7 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.optional import KUEUE_WORKLOAD
 from kschedx.model.api.other_object import OtherObject
 from kschedx.model.snapshot import kinds
+from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.custom_resources import CustomResource, value_at
 from kschedx.model.snapshot.events import with_relevant_events
 from kschedx.model.snapshot.files import tables
@@ -157,7 +158,8 @@ class SnapshotBuilder:
 
     def _keep_unread(self, kind: str, original: Original) -> None:
         """Keep an object that has no type, so that a manifest can be compared with it."""
-        if self.keeps_unread and not self._in_saved_list:
+        # Any simulation needs to know whether the ConfigMaps and Secrets of new pods exist.
+        if (self.keeps_unread or kind in CONFIG_KINDS) and not self._in_saved_list:
             metadata = value_at(decode_original(original), "metadata")
             namespace = str(value_at(metadata, "namespace") or "")
             name = str(value_at(metadata, "name") or "")

@@ -43,7 +43,8 @@ def read_files(  # noqa: PLR0913 - the keyword parameters are independent option
     for objects that have none. Notes about missing objects are then left out.
 
     `namespace` is the default for objects in pasted text, such as the output of `kubectl get pods`.
-    With `keeps_unread`, the objects of kinds that kschedx has no type for are kept too.
+    With `keeps_unread`, the objects of all kinds that kschedx has no type for are kept, and not
+    only ConfigMaps and Secrets.
 
     Raises KschedxError if there is no object to read.
     """
