@@ -24,6 +24,9 @@ from kschedx.base.work import stop_if_out_of_work
 from kschedx.changes.deploy.shell.reading import read_script
 from kschedx.changes.deploy.simulated import ScriptRun, SimulatedScript
 from kschedx.changes.detection.orders import simulate_without_analysis
+from kschedx.changes.detection.rollbacks import rollback_doubts
+from kschedx.changes.verdicts.risk import DoubtCode
+from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.cluster.clock import Timing
@@ -111,6 +114,21 @@ class CommandsRun(Record, dict=True):
             request.is_undecided or request.refusals or request.not_in_input_errors
             for request in requests
         )
+
+    @property
+    def doubt_rows(self) -> list[Row]:
+        """An Unsure row for each gap in the input for which `try` cannot check the commands.
+
+        The trial of the edits has the same gaps. But it may well know an effect that `try` does not
+        simulate, such as that of a VerticalPodAutoscaler's patch, so such doubts are left out.
+        """
+        run = self.runs[0]
+        written = filter(None, map(run.world.store.workloads.get, run.subjects))
+        doubts = [doubt for end in run.ends for doubt in end.request.doubts]
+        doubts.extend(rollback_doubts(written, self.before.snapshot))
+        gaps = (doubt for doubt in doubts if doubt.code is DoubtCode.NOT_READ)
+        messages = dict.fromkeys(gap.message for gap in gaps if gap.is_about_outcome)
+        return [Row(Label.UNSURE, message) for message in messages]
 
     @cached_property
     def effects(self) -> tuple[Effect, ...]:

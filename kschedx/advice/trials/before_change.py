@@ -26,6 +26,8 @@ def assess_before_change(fix: Fix, tried: SimulatedEdits, pod: Pod) -> tuple[Fix
         run = CommandsRun.of(fix.steps, pod, goal.cluster, goal.run.scenario.control_plane)
         if run and run.is_refused:
             return fix.refused(), tried
+        if run:
+            fix = fix.with_rows(*run.doubt_rows)
         if run and run.is_conclusive:
             simulated = _change_after(run, tried).simulate(goal.run.world.choices.repeat())
             after = SimulatedEdits(goal, tried.proposed, simulated, tried.preparation)

@@ -191,6 +191,8 @@ class OutcomeSimulator:
             run = CommandsRun.of(fix.steps, pod, self.cluster, self.control_plane, owner)
             if run and run.is_refused:
                 return fix.refused()
+            if run:
+                fix = fix.with_rows(*run.doubt_rows)
             if run and run.is_conclusive and of_edits and not of_edits.queue:
                 outcome = self._outcome_of_commands(run, fix.edits, pod, of_edits)
         if of_edits is None:

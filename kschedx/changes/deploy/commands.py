@@ -581,4 +581,6 @@ class Sleep(Command, kw_only=True):
 def _kind_not_read_error(kind: Kind, server: ScriptServer) -> UndecidedError:
     """Return the error for a kind that the input lacks, with advice on how to provide it."""
     rows = how_to_save_rows(server.snapshot, kind.name)
-    return UndecidedError(f"no {kind.plural} were read", DoubtCode.NOT_READ, rows)
+    # The plural of a custom kind may be an ordinary word, as in "no clusters were read".
+    objects = f"{kind.name} objects" if kind.custom else kind.plural
+    return UndecidedError(f"no {objects} were read", DoubtCode.NOT_READ, rows)

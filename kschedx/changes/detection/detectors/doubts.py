@@ -17,8 +17,9 @@ from kschedx.changes.deploy.accounting import without_api_group
 from kschedx.changes.deploy.kind_roles import intercepted_resources
 from kschedx.changes.detection.failed_starts import describe_start_obstacle, doubt_code
 from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.detection.rollbacks import rollback_doubts
 from kschedx.changes.scenarios.drain.report import DrainOutcome
-from kschedx.changes.scenarios.missing_input import SAVE_AGAIN, SAVE_ALL_PODS
+from kschedx.changes.scenarios.missing_input import SAVE_ALL_PODS
 from kschedx.changes.scenarios.missing_pods import why_undecided
 from kschedx.changes.scenarios.summary import (
     ENDLESS_SUMMARY,
@@ -33,9 +34,7 @@ from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.missing_facts import describe_unseen_pods
 from kschedx.model.cluster.ownership import Owner, pods_of
 from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.rollbacks import has_ready_pod, restored_revision, revision_named
 from kschedx.model.cluster.start_obstacles import StartObstacle
-from kschedx.model.snapshot.admission.requirements import requirements_of
 from kschedx.replay.simulate.effect import harmed_effects
 
 if TYPE_CHECKING:
@@ -55,7 +54,8 @@ def detect(change: ChangeResult) -> Iterator[Doubt]:
         yield from _simulation_doubts(change)
     yield from _effect_doubts(change)
     yield from _missing_pod_doubts(change)
-    yield from _rollback_doubts(change)
+    with_pods = (rollout.worst.item for rollout in change.rollouts if rollout.worst.wanted)
+    yield from rollback_doubts(with_pods, change.before)
 
     # These doubts are about pods that start later, such as after a restart or for a CronJob.
     if change.restarts:
@@ -180,27 +180,6 @@ def _missing_pod_doubts(change: ChangeResult) -> Iterator[Doubt]:
         name = ObjectName(*owner)
         origin = RiskOrigin(name, f"the input lacks {missing} {name}", about=ABOUT_MISSING_INPUT)
         yield Doubt.of(origin, DoubtCode.NOT_READ)
-
-
-def _rollback_doubts(change: ChangeResult) -> Iterator[Doubt]:
-    """Yield a doubt for each rollback to a revision of which an older snapshot has too little.
-
-    A Ready pod of that revision shows that whatever its pods need is there.
-    """
-    cluster = change.before
-    for rollout in change.rollouts:
-        workload = rollout.worst.item
-        revision = revision_named(restored_revision(workload), workload, cluster)
-        if revision is None or not rollout.worst.wanted:
-            continue
-        is_known = requirements_of(revision, cluster) is not None
-        if not (is_known or has_ready_pod(revision, workload, cluster)):
-            headline = (
-                f"the input does not show which ServiceAccount, ConfigMaps and Secrets "
-                f"the earlier revision of {rollout.name} needs"
-            )
-            origin = RiskOrigin(rollout.name, headline, rows=(SAVE_AGAIN,), about="rollback")
-            yield Doubt.of(origin, DoubtCode.NOT_READ)
 
 
 def _effect_doubts(change: ChangeResult) -> Iterator[Doubt]:
