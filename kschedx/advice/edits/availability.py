@@ -110,6 +110,10 @@ class KeepReplicas(Edit):
             return f"first remove replicas from the last applied manifest of {self.owner}"
         return f"remove replicas from the manifest of {self.owner}"
 
+    @property
+    def rewrites_change(self) -> bool:
+        return self.manifest_replicas is not None or not self.is_autoscaled
+
     def rows(self, wording: Wording) -> Iterator[Row]:
         added = () if self.is_autoscaled else (f"+ replicas: {self.replicas}",)
         removed = (

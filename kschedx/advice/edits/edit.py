@@ -228,6 +228,11 @@ class Edit(Record):
         return False
 
     @property
+    def rewrites_change(self) -> bool:
+        """Whether the user must edit the planned manifests, even if the edit has a command too."""
+        return False
+
+    @property
     def size(self) -> float:
         """How much the edit changes, to compare it with others of its kind."""
         return self.removes_placement_rule  # 1 for removing a whole rule, and otherwise 0

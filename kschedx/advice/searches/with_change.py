@@ -140,7 +140,11 @@ class WithChange(FixContext):
         if self.tried.goal.drain:
             alters_change = any(isinstance(edit, _OF_THE_DRAIN_ITSELF) for edit in self._edits)
         else:
-            alters_change = self.tried.proposed.scenario is not None or self._is_in_manifest
+            alters_change = (
+                self.tried.proposed.scenario is not None
+                or self._is_in_manifest
+                or any(edit.rewrites_change for edit in self._edits)
+            )
         follows_change = _MAKE_CHANGE in fix.steps or APPLY_MANIFESTS_STEP in fix.steps
         return bool(fix.commands) and not (alters_change or follows_change)
 

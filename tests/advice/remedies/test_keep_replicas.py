@@ -1,6 +1,11 @@
 """Either the manifest or the autoscaler sets the replicas of a workload."""
 
-from tests.advice.cards import applied, tried
+import copy
+import json
+
+import pytest
+
+from tests.advice.cards import applied, manifest_of, tried
 from tests.advice.objects import namespaced
 from tests.replay.simulate.clusters import deployment, node
 
@@ -14,6 +19,24 @@ def test_manifest_leaves_the_replicas_to_the_autoscaler():
     card = applied([*CLUSTER, AUTOSCALER], deployment("web", "500m", "n1")[0])
 
     assert "replicas" in card.fix("keep-replicas").action
+
+
+@pytest.mark.parametrize("states_replicas", [True, False])
+def test_replicas_also_leave_the_last_applied_manifest(states_replicas):
+    manifest = deployment("web", "500m", "n1")[0]
+    cluster = copy.deepcopy(CLUSTER)
+    last_applied = json.dumps(manifest_of(manifest))
+    cluster[1]["metadata"]["annotations"] = {
+        "kubectl.kubernetes.io/last-applied-configuration": last_applied
+    }
+    if not states_replicas:
+        del manifest["spec"]["replicas"]
+
+    fix = applied([*cluster, AUTOSCALER], manifest).fix("keep-replicas")
+
+    assert fix.is_complete
+    assert "kubectl apply set-last-applied" in fix.text
+    assert ("- replicas: 1" in fix.text) == states_replicas
 
 
 def test_scale_command_becomes_the_limits_of_the_autoscaler():
