@@ -17,15 +17,18 @@ from kschedx.advice.repetition import Repetition
 from kschedx.advice.trials.goal import GoalSearch, SimulatedEdits
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_few_names
+from kschedx.changes.detection.detectors.availability import workload_risks
 from kschedx.changes.verdicts.risk import Risk, RiskCode
 from kschedx.changes.verdicts.same_risk import grouped_risks, shared_clause
 from kschedx.diagnosis.rows.effects import effect_workload_name
 from kschedx.diagnosis.rows.losses import loss_rows
 from kschedx.diagnosis.rows.outcomes import Dip, both_or_all
 from kschedx.diagnosis.rows.row import Label, Row, result_row
+from kschedx.replay.simulate.effect import Effect
 
 _MAX_HARM_ROWS: Final = 2
 """The most rows on added risks that a fix shows without --details."""
+_LOSSES_OF_PODS: Final = (RiskCode.LOSS, RiskCode.OUTAGE, RiskCode.PREEMPTION)
 _RESULT_TEMPLATES: Final = {
     RiskCode.STUCK: "{name} gets its pods",
     RiskCode.LOSS: "{name} ends with {after}",
@@ -82,6 +85,28 @@ def _describe_result(tried: SimulatedEdits) -> str:
     )
 
 
+def with_harm_by_workload(fix: Fix, tried: SimulatedEdits, wording: Wording) -> Fix:
+    """Return the fix with rows on the risks that it adds, and one line for each workload's pods.
+
+    The fix's own rollout may take a workload's pods, and the change too. The worse one is named.
+    """
+    added = _added_risks(tried)
+    dips = []
+    for dip in fix.trial.price.dips:
+        own = (risk for risk in added if risk.effect and _is_about(dip, risk.effect, wording))
+        risk = next((risk for risk in own if risk.code in _LOSSES_OF_PODS), None)
+        if risk is None or risk.effect is None:
+            dips.append(dip)
+        elif risk.code is RiskCode.PREEMPTION and dip.lowest <= risk.effect.lowest.min:
+            dips.append(dip)
+            added.remove(risk)
+    return fix.with_price(dips=tuple(dips)).with_rows(*_risk_rows(added, tried))
+
+
+def _is_about(dip: Dip, effect: Effect, wording: Wording) -> bool:
+    return dip.workload == Dip.in_rollout_of(effect, wording).workload
+
+
 def added_harm_rows(
     tried: SimulatedEdits, reported: Sequence[RiskCode] = (), repetition: Repetition | None = None
 ) -> Iterator[Row]:
@@ -90,20 +115,52 @@ def added_harm_rows(
     Risks are left out if other rows show them: those with a code in `reported`, and a stuck next
     rollout that `repetition` has found.
     """
-    known = {risk.key for risk in (*tried.goal.known_risks, *tried.goal.without_edits.risks)}
-    added = [risk for risk in tried.risks if risk.key not in known and risk.code not in reported]
+    added = [risk for risk in _added_risks(tried) if risk.code not in reported]
     if repetition and repetition.stop:
         next_rollout_risk = RiskCode.NO_ROLLOUT, tried.outcome.workload
         added = [risk for risk in added if (risk.code, risk.workload) != next_rollout_risk]
+    return _risk_rows(added, tried)
 
+
+def _added_risks(tried: SimulatedEdits) -> list[Risk]:
+    """Return the risks that the fix adds or makes worse, with one loss of pods per workload."""
+    risks = tried.risks
+    if tried.effects_in_all_orders:
+        in_all_orders = workload_risks(tried.run.world, tried.effects_in_all_orders)
+        losses = (risk for risk in in_all_orders if risk.code in _LOSSES_OF_PODS)
+        risks = [*losses, *(risk for risk in risks if risk.code not in _LOSSES_OF_PODS)]
+    known = *tried.goal.without_edits.risks, *tried.goal.known_risks
+    known_by_key = {risk.key: risk for risk in known}
+    added = []
+    harmed = set()
+    for risk in risks:
+        is_loss = risk.code in _LOSSES_OF_PODS
+        # One order of events cannot show that a risk is certain.
+        can_compare = is_loss and bool(tried.effects_in_all_orders)
+        old = known_by_key.get(risk.key)
+        is_new = old is None or (can_compare and _is_worse(risk, old))
+        if is_new and not (is_loss and risk.workload in harmed):
+            added.append(risk)
+            if is_loss:
+                harmed.add(risk.workload)
+    return added
+
+
+def _is_worse(risk: Risk, old: Risk) -> bool:
+    """Return whether a loss of pods is certain now, or deeper than it was."""
+    is_deeper = risk.effect and old.effect and risk.effect.lowest.min < old.effect.lowest.min
+    return bool(is_deeper) or (risk.is_certain and not old.is_certain)
+
+
+def _risk_rows(added: list[Risk], tried: SimulatedEdits) -> Iterator[Row]:
     milder_losses = [risk for risk in added if _is_remainder_of_loss(risk, tried.goal)]
     for risk in milder_losses:
-        added.remove(risk)
         if risk.workload == tried.goal.risk.workload:
             yield Row(Label.NOTE, f"it is still {risk.note}")
 
     clauses = [f"the rollout of {owner} would get stuck" for owner in tried.newly_stuck_workloads]
-    clauses += dict.fromkeys(map(shared_clause, grouped_risks(added)))
+    harms = [risk for risk in added if risk not in milder_losses]
+    clauses += dict.fromkeys(map(shared_clause, grouped_risks(harms)))
     hidden_count = len(clauses) - _MAX_HARM_ROWS
     if hidden_count > 0:
         clauses[_MAX_HARM_ROWS - 1] += f", and it adds {format_count(hidden_count, 'more risk')}"
@@ -134,7 +191,11 @@ def early_rollout_rows(fix: Fix, tried: SimulatedEdits, wording: Wording) -> Ite
         own = (effect for effect in effects if effect.owner == tried.owner and effect.dips)
         dip = next((Dip.in_rollout_of(effect, wording) for effect in own), None)
     yield Row(Label.HARM, "the patch starts a rollout at once, before your change")
-    if dip and not fix.trial.price.dips:
+    has_own_row = not (tried.goal.rollout or tried.goal.drain) and any(
+        risk.code in _LOSSES_OF_PODS and risk.effect and risk.effect.owner == tried.owner
+        for risk in _added_risks(tried)
+    )
+    if dip and not (fix.trial.price.dips or has_own_row):
         yield dip.row
     if dip and not dip.lowest and has_own_rollout:
         yield Row(Label.NOTE, "to be down only once, make this edit a part of your change")

@@ -39,7 +39,12 @@ from kschedx.advice.problem import Problem
 from kschedx.advice.remedies.drains.node_steps import with_drain_commands
 from kschedx.advice.repetition import Occasion, Repetition
 from kschedx.advice.searches.same_cause import joint_fix
-from kschedx.advice.searches.trial_rows import added_harm_rows, early_rollout_rows, result_rows
+from kschedx.advice.searches.trial_rows import (
+    added_harm_rows,
+    early_rollout_rows,
+    result_rows,
+    with_harm_by_workload,
+)
 from kschedx.advice.trial import Proof
 from kschedx.advice.trials.culprit import KEEPS_PLACE, outranks_displacers
 from kschedx.advice.trials.goal import GoalSearch, SimulatedEdits
@@ -131,9 +136,17 @@ class WithChange(FixContext):
             from kschedx.advice.trials.before_change import assess_before_change  # rarely needed
 
             fix, tried = assess_before_change(fix, tried, self._pod)
-        if fix.solves_problem and not tried.holds_in_all_orders:
+        if not fix.solves_problem:
+            return fix
+        if not tried.holds_in_all_orders:
             return fix.with_trial(proof=Proof.DEPENDS_ON_ORDER)
-        return fix
+        # The rows of a blocked drain compare its end with that of the drain without the fix.
+        if fix.trial.before_change is None or tried.goal.drain:
+            return fix
+        from kschedx.advice.trials.before_change import with_outcome_as_printed
+
+        fix, tried = with_outcome_as_printed(fix, tried)
+        return replace(fix, context=replace(self, tried=tried))
 
     def _is_made_before_change(self, fix: Fix) -> bool:
         """Return whether the fix has commands, after which the user's change stays as it is."""
@@ -244,7 +257,9 @@ class WithChange(FixContext):
 
         # Any other risk has its own row on the result. So the outcome is withheld from
         # `describe_fix`, which would add the usual one.
-        candidate = candidate.with_rows(*result_rows(tried), *added_harm_rows(tried))
+        candidate = with_harm_by_workload(
+            candidate.with_rows(*result_rows(tried)), tried, self._wording
+        )
         fix = self._describe(candidate.with_trial(outcome=None, nodes=()))
         return replace(fix, trial=candidate.trial)
 

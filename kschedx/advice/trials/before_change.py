@@ -12,6 +12,8 @@ from kschedx.base.record import replace
 from kschedx.base.work import Allowance, SearchKind
 from kschedx.changes.detection.runs import as_script_run
 from kschedx.model.api.pod import Pod
+from kschedx.replay.simulate.effect import combine_across_orders, worst_per_workload
+from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.scenario import Scenario
 
 
@@ -35,6 +37,20 @@ def assess_before_change(fix: Fix, tried: SimulatedEdits, pod: Pod) -> tuple[Fix
                 return fix.with_trial(proof=Proof.FAILS_AS_PRINTED), after
             return fix.with_trial(before_change=run.effects), after
     return fix, tried
+
+
+def with_outcome_as_printed(fix: Fix, after: SimulatedEdits) -> tuple[Fix, SimulatedEdits]:
+    """Return the results of `assess_before_change`, with the harm in all orders of events."""
+    trials = [after, *after.in_other_orders]
+    in_change = combine_across_orders([trial.run.effects for trial in trials])
+    effects = worst_per_workload((*in_change, *(fix.trial.before_change or ())))
+    if after.goal.rollout:
+        outcome = Outcome.worst_of(trial.outcome for trial in trials)
+    else:
+        lowest = (effect.lowest.min for effect in effects if effect.owner == after.owner)
+        lowest_ready = min([after.outcome.lowest_ready, *lowest])
+        outcome = replace(after.outcome, lowest_ready=lowest_ready, effects=effects)
+    return fix.with_trial(outcome=outcome), replace(after, effects_in_all_orders=effects)
 
 
 def _change_after(run: CommandsRun, tried: SimulatedEdits) -> Scenario:

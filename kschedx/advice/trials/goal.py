@@ -59,7 +59,7 @@ from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.pod_creation import CreationRefusal
 from kschedx.model.cluster.quotas import QuotaRefusal
 from kschedx.model.cluster.references import ObjectName
-from kschedx.replay.simulate.effect import worst_per_workload
+from kschedx.replay.simulate.effect import Effect, worst_per_workload
 from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.end_state import add_moved_pods, read_outcome
 from kschedx.replay.simulate.experiment import find_stop_of_restart
@@ -241,6 +241,8 @@ class SimulatedEdits(Record, dict=True):
     """The rollouts that the edits start before the change; None if they start none."""
     same_run: SimulatedEdits | None = None
     """The same simulation as seen for another workload's goal, whose `result` is then reused."""
+    effects_in_all_orders: Sequence[Effect] = ()
+    """What a fix's commands and then the change do, as ranges; empty for the trial of a search."""
 
     @cached_property
     def run(self) -> Simulated:
@@ -479,20 +481,24 @@ class SimulatedEdits(Record, dict=True):
             other.workload == risk.workload and other.code in codes for other in self.risks
         )
 
-    @cached_property
+    @property
     def holds_in_all_orders(self) -> bool:
-        """Whether the edits reach the goal in the other orders of events too.
+        return all(other.reaches_goal for other in self.in_other_orders)
+
+    @cached_property
+    def in_other_orders(self) -> list[SimulatedEdits]:
+        """This trial in the other orders of events, up to the first that misses the goal.
 
         Orders for which no work is left are skipped, and do not count against the edits.
         """
         is_out_of_work = extra_work_limit()
+        trials: list[SimulatedEdits] = []
         for order in self.goal.orders:
-            if is_out_of_work():
+            if is_out_of_work() or (trials and not trials[-1].reaches_goal):
                 break
             run = self.simulated_part.scenario.simulate(order.repeat())
-            if not replace(self, simulated_part=run).reaches_goal:
-                return False
-        return True
+            trials.append(replace(self, simulated_part=run))
+        return trials
 
     @cached_property
     def next_rollout(self) -> Stop | None:

@@ -329,10 +329,12 @@ class _WorkloadRisks(Record, dict=True):
         pods = format_count(max(effect.evicted.max, 1), "pod")
         if 0 < effect.evicted.min < effect.evicted.max:
             pods = f"up to {pods}"
+        if 0 < (at_once := effect.before - effect.lowest.min) < effect.evicted.max:
+            pods += f", at most {at_once} at a time,"
         time = f" {self._describe_duration(effect.dip_seconds)}" if effect.dips else ""
         return self._risk(
             RiskCode.PREEMPTION,
-            f"lose {pods}{time}",
+            f"lose {pods}{time}".removesuffix(","),
             "preempted",
             self._preemption_clause,
             is_certain=effect.evicted.min > 0,
@@ -429,9 +431,12 @@ class _WorkloadRisks(Record, dict=True):
     @property
     def _preemption_clause(self) -> str:
         """A clause on who preempts the workload's pods."""
-        for live in preemptors_of(self.effect.owner, self.world):
-            return f"it is preempted by {self.world.store.workload_of(live) or Owner.of(live.pod)}"
-        return "it is preempted"
+        preemptors = preemptors_of(self.effect.owner, self.world)
+        for live in preemptors:
+            workload = self.world.store.workload_of(live) or Owner.of(live.pod)
+            if workload != self.effect.owner:
+                return f"it is preempted by {workload}"
+        return "its new pods preempt its old ones" if preemptors else "it is preempted"
 
     @property
     def _why_stopped(self) -> str:
