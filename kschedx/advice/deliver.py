@@ -14,7 +14,7 @@ from kschedx.advice.commands.lasting import (
     make_manual_step_lasting,
     with_pod_deletion,
 )
-from kschedx.advice.commands.new_pools import NewPool, can_join_existing_pool
+from kschedx.advice.commands.new_pools import NewPool, nodes_of_new_pools
 from kschedx.advice.commands.node_commands import with_node_commands
 from kschedx.advice.commands.one_patch import with_joint_commands
 from kschedx.advice.commands.step_rows import (
@@ -124,13 +124,9 @@ def _with_pool_selector(fix: Fix, wording: Wording) -> tuple[Fix, Edits]:
     Return the fix, and the edits that these steps make. They are not among `fix.edits`, since the
     new nodes in the simulation keep the old pool's name.
     """
-    nodes = [edit.node for edit in fix.edits if isinstance(edit, AddNodeGroup)]
-    for edit in fix.edits:
-        if isinstance(edit, AddNode) and not can_join_existing_pool(edit, wording):
-            nodes.append(edit)
-    pools = filter(None, (NewPool.of(node, wording) for node in nodes))
-    by_label = {change.key: change for pool in pools for change in pool.selector_edits()}
-    selector_edits = tuple(by_label.values())
+    numbered = enumerate(nodes_of_new_pools(fix.edits, wording), 1)
+    pools = filter(None, (NewPool.of(node, wording, number) for number, node in numbered))
+    selector_edits = tuple(change for pool in pools for change in pool.selector_edits())
     if not selector_edits:
         return fix, ()
     fix = _without_pods_of_old_pool(fix, selector_edits, wording)

@@ -16,8 +16,9 @@ from typing import Any, Final, Self
 
 from kschedx.advice.edits.accept_new_pool import AcceptNewPool
 from kschedx.advice.edits.added_nodes import AddNode, had_node_in_zone_of_volume
+from kschedx.advice.edits.autoscaler import AddNodeGroup
 from kschedx.advice.edits.cloud_pools import CloudPool, lookup_rows
-from kschedx.advice.edits.edit import Step, Wording
+from kschedx.advice.edits.edit import Edits, Step, Wording
 from kschedx.advice.edits.moves import replicas
 from kschedx.advice.edits.node_words import NEW_DOMAIN_PREFIX
 from kschedx.advice.edits.required_labels import required_label_keys
@@ -70,6 +71,18 @@ def can_join_existing_pool(edit: AddNode, wording: Wording) -> bool:
     return zone in ("", *zones) or had_node_in_zone_of_volume(edit, wording)
 
 
+def nodes_of_new_pools(edits: Edits, wording: Wording) -> list[AddNode]:
+    """Return the nodes of each pool that the edits of a fix have to create."""
+    nodes = [edit.node for edit in edits if isinstance(edit, AddNodeGroup)]
+    additions = (edit for edit in edits if isinstance(edit, AddNode))
+    return [*nodes, *(edit for edit in additions if not can_join_existing_pool(edit, wording))]
+
+
+def _numbered(placeholder: str, number: int) -> str:
+    """Return the placeholder for a fix's new pool with this number, such as NEW_POOL_2."""
+    return placeholder if number == 1 else f"{placeholder}_{number}"
+
+
 class NewPool(Record, dict=True):
     """A pool of EKS, GKE or AKS that is created for the nodes of an edit."""
 
@@ -79,14 +92,18 @@ class NewPool(Record, dict=True):
     """The existing pool of the copied node, which gives the cloud and the cluster's names."""
     node: Node
     """One of the new nodes."""
+    number: int = 1
+    """The pool's place among those that the fix creates, as for nodes in several zones."""
 
     @classmethod
-    def of(cls, edit: AddNode, wording: Wording) -> Self | None:
+    def of(cls, edit: AddNode, wording: Wording, number: int = 1) -> Self | None:
         """Return the pool for the edit's nodes; None if no command is known to create it."""
         model = CloudPool.of(edit.copied_node, wording.cluster)
         if model is None or not model.kind.create:
             return None
-        pool = cls(edit, wording, model, edit.empty_node(wording.cluster).node)
+        pool = cls(edit, wording, model, edit.empty_node(wording.cluster).node, number)
+        if number > 1 and pool._selected_name:
+            return None  # an earlier pool has taken that name
         pairs = (*_format_labels(pool._labels), *map(_format_taint, pool._taints))
         return pool if all(map(_SAFE_LABEL_OR_TAINT.fullmatch, pairs)) else None
 
@@ -96,10 +113,14 @@ class NewPool(Record, dict=True):
 
     @property
     def name(self) -> str:
-        """The pool's name: the one that the pod selects, or else the placeholder `NEW_POOL`."""
+        """The pool's name: the one that the pod selects, or else a placeholder."""
+        return self._selected_name or _numbered(NEW_POOL, self.number)
+
+    @property
+    def _selected_name(self) -> str:
         name_labels = self._cloud_options.name_labels
         names = (("name", value) for key, value in self.edit.labels if key in name_labels)
-        return safe_names(names).get("name", NEW_POOL)
+        return safe_names(names).get("name", "")
 
     @cached_property
     def _required_labels(self) -> Mapping[str, str]:
@@ -183,7 +204,7 @@ class NewPool(Record, dict=True):
 
     def selector_edits(self) -> Iterator[AcceptNewPool]:
         """Yield the edits that let a pod use the new pool, if it selects the old one by name."""
-        if self.name != NEW_POOL:
+        if self._selected_name:
             return  # the pod already selects the new pool's name
         pod = self.wording.pod
         is_old_pool_too_small = dict(self.edit.larger_resources).keys() - {PODS}
@@ -192,9 +213,10 @@ class NewPool(Record, dict=True):
         )
         # Other pods of the workload may depend on the old pool's room or zones.
         needs_old_room = has_other_replicas and not is_old_pool_too_small
-        keeps_old = bool(needs_old_room or self.edit.added_nodes(self.wording).zone)
+        zone = self.edit.added_nodes(self.wording).zone
+        keeps_old = bool(needs_old_room or zone or self.number > 1)
         for key in self._cloud_options.name_labels:
-            edit = AcceptNewPool(key, NEW_POOL, keeps_old)
+            edit = AcceptNewPool(key, self.name, keeps_old)
             if edit.apply_to_pod(pod) != pod:
                 yield edit
 
@@ -223,7 +245,7 @@ class NewPool(Record, dict=True):
             "eks_taints": tuple(map(_format_taint_for_eks, self._taints)) or "",
         }
         if kind is EKS and zone:
-            values["subnet_id"] = "SUBNET_IN_ZONE"
+            values["subnet_id"] = _numbered("SUBNET_IN_ZONE", self.number)
         template = " ".join((kind.create, *(option.arguments for option in self._options)))
         step = self.source_pool.add_commands_to(step, (template,), values)
         return replace(step, hints=(*self._hint_rows(), *step.hints))
@@ -317,12 +339,14 @@ _NOT_COPIED: Final = dict.fromkeys(("annotations", "ownerReferences"))
 """A merge patch that removes the metadata which the copy of a MachineSet must not have."""
 
 
-def with_machine_set(step: Step, edit: AddNode, wording: Wording, maximum: int = 0) -> Step | None:
+def with_machine_set(
+    step: Step, edit: AddNode, wording: Wording, maximum: int = 0, number: int = 1
+) -> Step | None:
     """Return the step with a command that copies the OpenShift MachineSet of the copied node.
 
     Return None if that node has no MachineSet, or if the new nodes differ from it in more than
     size, labels and taints. With a `maximum`, the new MachineSet starts empty and gets a
-    MachineAutoscaler.
+    MachineAutoscaler. `number` is its place among those that the fix creates.
     """
     pool = CloudPool.of(edit.copied_node, wording.cluster)
     if pool is None or pool.kind is not OPENSHIFT:
@@ -330,18 +354,20 @@ def with_machine_set(step: Step, edit: AddNode, wording: Wording, maximum: int =
     machine = _machine_spec_changes(edit, wording)
     if machine is None:
         return None
-    labels = {SET_LABEL: NEW_POOL}
+    name = _numbered(NEW_POOL, number)
+    labels = {SET_LABEL: name}
     spec = {
         "replicas": 0 if maximum else edit.count_at_once or edit.count,
         "selector": {"matchLabels": labels},
         "template": {"metadata": {"labels": labels}, "spec": machine},
     }
-    patch = {"metadata": {"name": NEW_POOL, **_NOT_COPIED}, "spec": spec}
+    patch = {"metadata": {"name": name, **_NOT_COPIED}, "spec": spec}
     namespace = pool.names.get("namespace", "NAMESPACE")
     original = pool.names.get("name", "NAME"), "-n", namespace
     command = copy_command((MACHINE_SET, *original), patch)
     if maximum:
-        command = join_commands((command, create_command(_machine_autoscaler(namespace, maximum))))
+        autoscaler = _machine_autoscaler(name, namespace, maximum)
+        command = join_commands((command, create_command(autoscaler)))
     hints = (
         Row(Label.NOTE, pool.kind.note),
         *lookup_rows(pool.kind.cloud, command.placeholders, pool.names),
@@ -349,12 +375,12 @@ def with_machine_set(step: Step, edit: AddNode, wording: Wording, maximum: int =
     return replace(step, command=command, hints=hints)
 
 
-def _machine_autoscaler(namespace: str, maximum: int) -> dict[str, Any]:
-    target = {"apiVersion": "machine.openshift.io/v1beta1", "kind": "MachineSet", "name": NEW_POOL}
+def _machine_autoscaler(name: str, namespace: str, maximum: int) -> dict[str, Any]:
+    target = {"apiVersion": "machine.openshift.io/v1beta1", "kind": "MachineSet", "name": name}
     return {
         "apiVersion": "autoscaling.openshift.io/v1beta1",
         "kind": "MachineAutoscaler",
-        "metadata": {"name": NEW_POOL, "namespace": namespace},
+        "metadata": {"name": name, "namespace": namespace},
         "spec": {"minReplicas": 0, "maxReplicas": maximum, "scaleTargetRef": target},
     }
 

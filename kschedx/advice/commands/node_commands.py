@@ -14,7 +14,12 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import zip_longest
 from typing import Final
 
-from kschedx.advice.commands.new_pools import NewPool, can_join_existing_pool, with_machine_set
+from kschedx.advice.commands.new_pools import (
+    NewPool,
+    can_join_existing_pool,
+    nodes_of_new_pools,
+    with_machine_set,
+)
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.autoscaler import AddNodeGroup
 from kschedx.advice.edits.cloud_pools import CloudPool, cloud_command
@@ -52,21 +57,25 @@ def with_node_commands(
     steps: list[Step] = []
     rows: list[Row] = []
     node_edits = [edit for edit in edits if isinstance(edit, AddNode)]
+    new_pools = nodes_of_new_pools(edits, wording)
     for step, next_step in zip_longest(given, given[1:]):
         edit = step.edit
         if isinstance(edit, AddNodeGroup):
-            completed, new_rows = _with_new_pool_command(step, edit.node, wording, edit.after)
+            completed, new_rows = _with_new_pool_command(
+                step, edit.node, new_pools, wording, edit.after
+            )
             steps.append(completed)
             rows += new_rows
         elif isinstance(edit, AddNode):
             # `edits` may have a newer version of the edit than the step has.
             edit = next((other for other in node_edits if other.name == edit.name), edit)
-            completed, new_rows = _with_add_command(step, edit, node_edits, wording)
+            completed, new_rows = _with_add_command(step, edit, node_edits, new_pools, wording)
             label_steps = list(_label_steps(edit, wording)) if completed.command else []
             # Consecutive steps that add nodes share one wait, unless nodes are labelled between.
             more_nodes_follow = next_step and isinstance(next_step.edit, AddNode)
             if label_steps or not more_nodes_follow:
-                wait = f"until the new {inflect(edit.count, 'node is', 'nodes are')} Ready"
+                count = edit.count if label_steps else sum(other.count for other in node_edits)
+                wait = f"until the new {inflect(count, 'node is', 'nodes are')} Ready"
                 completed = replace(completed, wait=wait)
             steps += [completed, *label_steps]
             rows += [*new_rows, *_what_if_rows(edit, wording)]
@@ -84,21 +93,26 @@ def _what_if_rows(edit: AddNode, wording: Wording) -> Iterator[Row]:
 
 
 def _with_add_command(
-    step: Step, edit: AddNode, node_edits: Sequence[AddNode], wording: Wording
+    step: Step,
+    edit: AddNode,
+    node_edits: Sequence[AddNode],
+    new_pools: Sequence[AddNode],
+    wording: Wording,
 ) -> _StepAndRows:
     """Give the step the command that adds the edit's nodes, if one is known.
 
-    `node_edits` are all edits of the fix that add nodes.
+    `node_edits` are all edits of the fix that add nodes, and `new_pools` those that need a pool.
     """
     profile = wording.cluster.nodes[edit.copied_node].labels.get(MINIKUBE_PROFILE, "")
-    are_few_plain_copies = (
-        not (edit.larger_resources or edit.labels) and edit.count <= _MAX_LOCAL_NODES
-    )
+    copies = [other for other in node_edits if not (other.larger_resources or other.labels)]
+    count = sum(other.count for other in copies)
+    are_few_plain_copies = edit in copies and count <= _MAX_LOCAL_NODES
     if are_few_plain_copies and (names := safe_names([("profile", profile)])):
-        commands = [cloud_command(ADD_MINIKUBE_NODE, names)] * edit.count
+        # Equal commands of several steps are printed once, so each adds the nodes of all.
+        commands = [cloud_command(ADD_MINIKUBE_NODE, names)] * count
         return replace(step, command=join_commands(commands)), []
     if not can_join_existing_pool(edit, wording):
-        return _with_new_pool_command(step, edit, wording)
+        return _with_new_pool_command(step, edit, new_pools, wording)
     # A command sets the size of a pool, so it must count all nodes that the fix adds to that pool.
     pool_edits = [
         other
@@ -213,13 +227,15 @@ def _zone_rows(
 
 
 def _with_new_pool_command(
-    step: Step, edit: AddNode, wording: Wording, maximum: int = 0
+    step: Step, edit: AddNode, new_pools: Sequence[AddNode], wording: Wording, maximum: int = 0
 ) -> _StepAndRows:
     """Give the step the command that creates a pool for the edit's nodes, if one is known.
 
     With a `maximum`, the pool starts empty, and the autoscaler grows it up to that size.
+    `new_pools` has the nodes of all pools that the fix creates, each of which needs its own name.
     """
-    pool = NewPool.of(edit, wording)
+    number = new_pools.index(edit) + 1 if edit in new_pools else 1
+    pool = NewPool.of(edit, wording, number)
     if pool is not None:
         if maximum and pool.labels_to_add_by_kubectl:
             labels = join_all(list(pool.labels_to_add_by_kubectl))
@@ -227,11 +243,15 @@ def _with_new_pool_command(
                 f"a pool cannot give its nodes {labels}, so each new node needs that label from you"
             )
             return step, [Row(Label.NOTE, note)]
-        return pool.add_command_to(step, maximum), list(pool.rows())
+        rows = list(pool.rows())
+        zone = edit.added_nodes(wording).zone
+        if len(new_pools) > 1 and zone and not zone.startswith(NEW_DOMAIN_PREFIX):
+            rows.append(Row(Label.NOTE, f"{pool.name} is the pool in zone {zone}"))
+        return pool.add_command_to(step, maximum), rows
 
     selected_pool_labels = wording.pod.spec.node_selector.keys() & POOL_LABELS
     selects_old_pool = selected_pool_labels - dict(edit.labels).keys()
-    step = with_machine_set(step, edit, wording, maximum) or step
+    step = with_machine_set(step, edit, wording, maximum, number) or step
     if selects_old_pool:
         return step, [Row(Label.NOTE, "the pod selects its pool by name, so change that too")]
     return step, []
