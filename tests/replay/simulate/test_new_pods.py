@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
 from hypothesis import assume, given
 
 from kschedx.answers.upgrade import simulate_upgrade
@@ -15,6 +16,8 @@ from kschedx.model.cluster.revisions import with_restart_annotation
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.upgrade import RolloutReport
 from kschedx.replay.simulate.orders import Choices
+from tests.advice.cards import output_of
+from tests.advice.objects import job
 from tests.builders import control_plane
 from tests.laws import conditional_law
 from tests.replay.simulate.clusters import (
@@ -203,3 +206,49 @@ def test_no_new_pod_stops_a_rollout_that_is_reported_to_complete(snapshot: Snaps
     for new in others:
         for key in sorted(stops):
             assert rolled(snapshot, name="db", arrivals={key: new.pod}).succeeds, (new, key)
+
+
+@pytest.mark.parametrize(
+    ("fields", "has_cron_job", "is_considered"),
+    [
+        ({}, False, False),
+        ({"completions": 1}, False, False),
+        ({"completions": 5}, False, True),
+        ({}, True, True),
+    ],
+)
+def test_job_is_considered_only_if_another_pod_is_to_come(
+    fields: dict[str, int], has_cron_job: bool, is_considered: bool
+) -> None:
+    item, its_pod = job("etl", "1", "n2", **fields)
+    if has_cron_job:
+        owner = {"kind": "CronJob", "name": "nightly", "uid": "nightly", "controller": True}
+        item["metadata"]["ownerReferences"] = [owner]
+
+    owners = _extra(cluster(*CROWDED, item, its_pod))
+
+    assert any("Job" in owner for owner in owners) == is_considered
+
+
+@pytest.mark.parametrize(
+    ("script", "may_arrive"),
+    [
+        ("kubectl scale deploy/big --replicas=0 && {restart}", False),
+        ("kubectl delete deploy/big && {restart}", False),
+        ("{restart} && kubectl rollout status sts/db && kubectl delete deploy/big", True),
+    ],
+)
+def test_workload_that_the_script_has_stopped_gets_no_new_pod(
+    script: str, may_arrive: bool
+) -> None:
+    items = [
+        node("n1", labels={"pool": "a"}),
+        node("n2"),
+        *stateful_set("db", "3", "n1", nodeSelector={"pool": "a"}),
+        *deployment("big", "3", "n2", terminationGracePeriodSeconds=600),
+    ]
+    commands = script.format(restart="kubectl rollout restart sts/db")
+
+    answer = " ".join(output_of(items, "try", "--no-fixes", commands).split())
+
+    assert ("Deployment big could take" in answer) == may_arrive

@@ -5,8 +5,8 @@ take the freed capacity, and the new `db-0` stays Pending.
 
 Any pod could be created at any time, so the search is limited in three ways. Each simulation adds
 only one new pod, at the moment when a pod of the rollout stops. The new pod is an extra replica of
-an existing workload. It must fit no node before the rollout, so that it can only get capacity that
-the rollout frees.
+an existing workload that can still create one. It must fit no node before the rollout, so that it
+can only get capacity that the rollout frees.
 """
 
 from collections.abc import Mapping
@@ -21,6 +21,7 @@ from kschedx.changes.scenarios.rollout.report import ArrivalSearch, NewPod
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Pod, PodStatus
 from kschedx.model.api.scheduling import PREEMPT_NEVER
+from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.ownership import ONE_PER_NODE, Owner
@@ -65,7 +66,7 @@ def _compute_extra_pods(control_plane: ControlPlane, state: InitialState) -> Ext
         example = state.store.pods[min(state.store.pods.keys_of(owner))]
         # One more pod would have a claim of its own, about which nothing is known.
         has_claim = any(volume.persistent_volume_claim for volume in example.pod.spec.volumes)
-        if owner.kind in ONE_PER_NODE or has_claim:
+        if owner.kind in ONE_PER_NODE or has_claim or _has_all_its_pods(owner, state):
             continue
         # The pods of a ReplicaSet count for the Deployment that controls it.
         workload = state.store.owner_of(owner) or owner
@@ -78,6 +79,35 @@ def _compute_extra_pods(control_plane: ControlPlane, state: InitialState) -> Ext
             extra.setdefault(workload, pod)
     by_priority = sorted(extra, key=lambda workload: (-extra[workload].priority, str(workload)))
     return {workload: extra[workload] for workload in by_priority}
+
+
+def _has_all_its_pods(owner: Owner, state: InitialState) -> bool:
+    """Return whether the owner is a Job that runs only once, and has created all its pods.
+
+    It may still replace a pod that fails, but that pod frees its own room.
+    """
+    job = state.store.workloads.get(owner)
+    if not isinstance(job, Job) or job.metadata.controller is not None:
+        return False
+    if job.has_ended:
+        return True
+    completions = job.spec.completions
+    remaining = job.desired_pods if completions is None else completions - job.status.succeeded
+    return remaining <= len(state.store.active_pods_of(owner))
+
+
+def _stopped_workloads(simulated: SimulatedRollout) -> set[Owner]:
+    """Return the workloads that the change deletes or scales to 0 before the rollout frees room."""
+    world = simulated.world
+    emptied: set[Owner] = set()
+    for event in world.events:
+        if event.code == "stopped" and event.workload == simulated.owner:
+            break
+        if event.code == "deleted" and event.workload is not None:
+            workload = world.store.workloads.get(event.workload)
+            if event.workload in world.deleted_workloads or (workload and not workload.replicas):
+                emptied.add(event.workload)
+    return emptied
 
 
 def _make_extra_pod(live: LivePod, workload: Owner, state: InitialState) -> PodView:
@@ -120,7 +150,8 @@ def search_blocking_pod(
     rollout that this pod blocks. If no pod blocks, the last two are None and `simulated`.
     """
     rolling_owners = simulated.world.store.with_replica_sets(simulated.owner)
-    extra = {owner: pod for owner, pod in extra.items() if owner not in rolling_owners}
+    left_out = {*rolling_owners, *_stopped_workloads(simulated)}
+    extra = {owner: pod for owner, pod in extra.items() if owner not in left_out}
     harmful_cases: list[tuple[Owner, str]] = []
     found_all = True
     if extra:
