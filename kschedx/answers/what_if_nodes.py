@@ -43,6 +43,12 @@ class NodeRequest(Record):
     count: int
 
     @classmethod
+    def parse_list(cls, text: str) -> list[Self]:
+        """Parse a text such as "general=2,data=1". Raises UsageError if it has another form."""
+        # A comma separates requests only after a number, as a pool's name may have one too.
+        return [cls.parse(part) for part in re.split(r"(?<=[0-9]),", text)]
+
+    @classmethod
     def parse(cls, text: str) -> Self:
         """Parse a text such as "general=2". Raises UsageError if it has another form."""
         # The name that kschedx gives a pool may itself have an "=", as in "dedicated=data".

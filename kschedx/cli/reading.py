@@ -238,7 +238,7 @@ def _parse_node_requests(texts: Sequence[str]) -> "list[NodeRequest]":
         return []
     from kschedx.answers.what_if_nodes import NodeRequest
 
-    return [NodeRequest.parse(text) for text in texts]
+    return [request for text in texts for request in NodeRequest.parse_list(text)]
 
 
 def _with_what_if_nodes(

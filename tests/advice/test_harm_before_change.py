@@ -50,7 +50,7 @@ def test_harm_has_one_line_for_a_workload():
 
 
 def test_workload_is_not_named_as_its_own_preemptor():
-    patch = '{"spec":{"template":{"spec":{"priorityClassName":"high"}}}}'
+    patch = '{"spec":{"template":{"spec":{"priorityClassName":"high","priority":null}}}}'
     script = f"kubectl patch deploy/web -p '{patch}'"
     answer = " ".join(output_of(TIGHT, "try", "--no-fixes", script).split())
 

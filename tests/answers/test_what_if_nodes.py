@@ -65,6 +65,7 @@ def test_answer_says_which_nodes_it_assumes(tmp_path):
         (["gke-prod-web-dddddddd-n0=2"], "dd"),
         (["gke-prod-web-dddddddd-n0:us-east1-b=1"], "b"),
         (["web=1", "web=1"], "cd"),
+        (["web=1,web:us-east1-b=1"], "bc"),
     ],
 )
 def test_new_nodes_go_to_the_named_zone_or_level_the_pool(values, zones, tmp_path):
@@ -161,3 +162,17 @@ def test_fix_says_that_its_nodes_come_on_top_of_the_assumed_ones(tmp_path):
     assert "that is besides the 1 assumed node, which the pool's size must include" in " ".join(
         answer.out.split()
     )
+
+
+@pytest.mark.parametrize(
+    ("command", "hint"),
+    [
+        ("aws eks update-nodegroup-config --nodegroup-name web", "--add-nodes POOL=N"),
+        ("gcloud container clusters resize prod", "--add-nodes POOL=N"),
+        ("kubectl drain n1 --add-nodes web=1", "before the word kubectl"),
+    ],
+)
+def test_other_ways_to_add_nodes_get_a_hint(command, hint, tmp_path):
+    file = saved_with(tmp_path, full_pool())
+
+    assert hint in ask("try", "-f", str(file), command).err

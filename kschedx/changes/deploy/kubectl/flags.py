@@ -105,10 +105,22 @@ _SYNONYMS: Final = {
     "set sa": "set serviceaccount",
 }
 
+_OWN_FLAGS: Final = (
+    "--add-nodes",
+    "--all-fixes",
+    "--complete",
+    "--details",
+    "--fail-on",
+    "--fix",
+    "--no-fixes",
+    "--with",
+    "--without",
+)
+"""Options of `kschedx try` that people append to the command, where they count as kubectl's."""
 _HINTS: Final = {
     "--applyset": "kschedx check NEW --base OLD also tests what is removed",
     **dict.fromkeys(
-        ("--as", "--cluster", "--kuberc", "--server", "--token", "--user"),
+        ("--as", "--cluster", "--kuberc", "--server", "--token", "--user", *_OWN_FLAGS),
         "give it to kschedx itself, before the word kubectl",
     ),
 }

@@ -17,11 +17,12 @@ SUPPORTED_PROGRAMS: Final = (*_KUBECTL, "helm", "sleep")
 SELECT_INSTEAD: Final = "select objects with -l or --field-selector, or write out their names"
 BRANCH_INSTEAD: Final = "keep only the commands that would run"
 CONTEXT_INSTEAD: Final = "name the cluster with --context or --kubeconfig"
+_ADD_NODES_INSTEAD: Final = "for new nodes, give kschedx --add-nodes POOL=N"
 _HINTS: Final = {
-    "eksctl az gcloud": "for a node pool, use kschedx simulate-upgrade --nodes POOL, "
-    "or write kubectl drain -l LABEL=POOL; leave out a login",
+    "aws eksctl az gcloud": f"leave it out; {_ADD_NODES_INSTEAD}; to replace a pool's nodes, use "
+    "kschedx simulate-upgrade --nodes POOL, or write kubectl drain -l LABEL=POOL",
+    "minikube": f"leave it out; {_ADD_NODES_INSTEAD}",
     "kubectx": f"leave it out, and {CONTEXT_INSTEAD}",
-    "aws": "leave it out; for a node pool, use kschedx simulate-upgrade --nodes POOL",
     "kubens": "name the namespace with -n",
     "kustomize": "write kubectl apply -k FOLDER",
     "awk cut grep head tail": SELECT_INSTEAD,
