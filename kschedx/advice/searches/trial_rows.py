@@ -25,6 +25,7 @@ from kschedx.diagnosis.rows.losses import loss_rows
 from kschedx.diagnosis.rows.outcomes import Dip, both_or_all
 from kschedx.diagnosis.rows.row import Label, Row, result_row
 from kschedx.replay.simulate.effect import Effect
+from kschedx.replay.simulate.outcome import Outcome
 
 _MAX_HARM_ROWS: Final = 2
 """The most rows on added risks that a fix shows without --details."""
@@ -108,14 +109,28 @@ def _is_about(dip: Dip, effect: Effect, wording: Wording) -> bool:
 
 
 def added_harm_rows(
-    tried: SimulatedEdits, reported: Sequence[RiskCode] = (), repetition: Repetition | None = None
+    tried: SimulatedEdits,
+    reported: Sequence[RiskCode] = (),
+    repetition: Repetition | None = None,
+    outcome: Outcome | None = None,
 ) -> Iterator[Row]:
     """Yield rows on the risks that the change has only with the fix.
 
     Risks are left out if other rows show them: those with a code in `reported`, and a stuck next
-    rollout that `repetition` has found.
+    rollout that `repetition` has found. `outcome` is what those rows show, if not that of `tried`.
     """
-    added = [risk for risk in _added_risks(tried) if risk.code not in reported]
+    effects = (outcome or tried.outcome).effects
+    named = {
+        tried.owner,
+        *(effect.owner for effect in effects if effect.dips or effect.disruptions),
+    }
+
+    def is_reported(risk: Risk) -> bool:
+        # The commands, or another order of events, may harm a workload that the outcome lacks.
+        is_unnamed = risk.effect is not None and risk.effect.owner not in named
+        return risk.code in reported and not (is_unnamed and tried.effects_in_all_orders)
+
+    added = [risk for risk in _added_risks(tried) if not is_reported(risk)]
     if repetition and repetition.stop:
         next_rollout_risk = RiskCode.NO_ROLLOUT, tried.outcome.workload
         added = [risk for risk in added if (risk.code, risk.workload) != next_rollout_risk]
@@ -199,6 +214,8 @@ def early_rollout_rows(fix: Fix, tried: SimulatedEdits, wording: Wording) -> Ite
         yield dip.row
     if dip and not dip.lowest and has_own_rollout:
         yield Row(Label.NOTE, "to be down only once, make this edit a part of your change")
+    if tried.effects_in_all_orders:
+        return  # the rows on added risks have the other workloads
     # The rows on the change itself have the workloads that it harms too.
     named = {effect.owner for effect in tried.outcome.effects if effect.dips}
     others = [

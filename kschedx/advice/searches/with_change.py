@@ -95,6 +95,8 @@ class WithChange(FixContext):
 
     tried: SimulatedEdits
     problem: Problem
+    of_edits: SimulatedEdits | None = None
+    """The trial of the search, once that of the fix's commands has replaced it in `tried`."""
 
     def priced(self, fix: Fix) -> Fix:
         """Return the fix in this context, with its plain steps and its price."""
@@ -145,8 +147,8 @@ class WithChange(FixContext):
             return fix
         from kschedx.advice.trials.before_change import with_outcome_as_printed
 
-        fix, tried = with_outcome_as_printed(fix, tried)
-        return replace(fix, context=replace(self, tried=tried))
+        fix, tried = with_outcome_as_printed(fix, tried, self.tried)
+        return replace(fix, context=replace(self, tried=tried, of_edits=self.tried))
 
     def _is_made_before_change(self, fix: Fix) -> bool:
         """Return whether the fix has commands, after which the user's change stays as it is."""
@@ -199,7 +201,7 @@ class WithChange(FixContext):
 
         Return None if the risk is of a kind that a repetition does not test.
         """
-        tried = self.tried
+        tried = self.of_edits or self.tried  # a repetition ends temporary edits, not commands
         goal = self.tried.goal
         edits = self._edits
         if tried.drain and goal.blockers:
@@ -242,7 +244,9 @@ class WithChange(FixContext):
             return fix.with_rows(*added_harm_rows(tried, _RISKS_IN_OUTCOME))
 
         if goal.rollout is not None:  # a stuck rollout
-            harm_rows = added_harm_rows(tried, _RISKS_IN_OUTCOME, candidate.trial.repetition)
+            harm_rows = added_harm_rows(
+                tried, _RISKS_IN_OUTCOME, candidate.trial.repetition, candidate.outcome
+            )
             candidate = candidate.with_rows(*harm_rows)
             if len(self._pod_groups) > 1:
                 item = goal.rollout.worst.item

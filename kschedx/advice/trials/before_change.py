@@ -39,11 +39,19 @@ def assess_before_change(fix: Fix, tried: SimulatedEdits, pod: Pod) -> tuple[Fix
     return fix, tried
 
 
-def with_outcome_as_printed(fix: Fix, after: SimulatedEdits) -> tuple[Fix, SimulatedEdits]:
-    """Return the results of `assess_before_change`, with the harm in all orders of events."""
+def with_outcome_as_printed(
+    fix: Fix, after: SimulatedEdits, of_edits: SimulatedEdits
+) -> tuple[Fix, SimulatedEdits]:
+    """Return the fix with its harm in all orders of events, and the simulation to describe it from.
+
+    `after` is the result of `assess_before_change`, and `of_edits` the trial of the search.
+    """
     trials = [after, *after.in_other_orders]
     in_change = combine_across_orders([trial.run.effects for trial in trials])
     effects = worst_per_workload((*in_change, *(fix.trial.before_change or ())))
+    if after.goal.rollout and not as_script_run(after.run):
+        # That simulation begins after the commands, and so cannot name the pods that they evict.
+        return fix, replace(of_edits, effects_in_all_orders=effects)
     if after.goal.rollout:
         outcome = Outcome.worst_of(trial.outcome for trial in trials)
     else:

@@ -21,7 +21,6 @@ from kschedx.changes.scenarios.rollout.report import ArrivalSearch, NewPod
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Pod, PodStatus
 from kschedx.model.api.scheduling import PREEMPT_NEVER
-from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.ownership import ONE_PER_NODE, Owner
@@ -87,13 +86,9 @@ def _has_all_its_pods(owner: Owner, state: InitialState) -> bool:
     It may still replace a pod that fails, but that pod frees its own room.
     """
     job = state.store.workloads.get(owner)
-    if not isinstance(job, Job) or job.metadata.controller is not None:
+    if job is None or job.metadata.controller is not None or job.remaining_pods is None:
         return False
-    if job.has_ended:
-        return True
-    completions = job.spec.completions
-    remaining = job.desired_pods if completions is None else completions - job.status.succeeded
-    return remaining <= len(state.store.active_pods_of(owner))
+    return job.remaining_pods <= len(state.store.active_pods_of(owner))
 
 
 def _stopped_workloads(simulated: SimulatedRollout) -> set[Owner]:

@@ -126,6 +126,12 @@ class Job(Workload, frozen=True, kw_only=True):
     def desired_pods(self) -> int:
         return 0 if self.has_ended else self.parallel_pods(self.status.succeeded)
 
+    @property
+    def remaining_pods(self) -> int:
+        if self.has_ended or self.spec.completions is None:
+            return self.desired_pods
+        return self.spec.completions - self.status.succeeded
+
     def parallel_pods(self, succeeded: int) -> int:
         """Return how many pods the Job runs in parallel once `succeeded` pods have succeeded."""
         spec = self.spec

@@ -279,6 +279,11 @@ class Workload(PodOwner, frozen=True, kw_only=True):
         return 0
 
     @property
+    def remaining_pods(self) -> int | None:
+        """The number of pods that have yet to succeed; None if the workload keeps running."""
+        return None
+
+    @property
     def desired_pods(self) -> int:
         """The number of pods that should exist now, according to the spec and the status."""
         return self.replicas
