@@ -69,6 +69,8 @@ class Problem(Record, kw_only=True):
     """The diagnosis of the pod that waits, in the cluster now or in the one after `change`."""
     culprit: Culprit | None = None
     """The recent changes that are to blame for the problem."""
+    has_several_obstacles: bool = False
+    """Whether something else would stop the pod once its first obstacle is gone."""
     has_outdated_template: bool = False
     """Whether the waiting pod was made from an earlier template, and does not get a later one."""
     waits_for_old_pods: bool = False

@@ -92,7 +92,10 @@ def _helps_only_some(candidate: Fix, problem: Problem, others: Sequence[Fix]) ->
             is_kind_as_good = other.remedy_kind <= candidate.remedy_kind  # lower is preferred
             if is_kind_as_good and not (other.trial.still_at_risk or any(other.losses())):
                 return True
-    return candidate.is_partial and not is_asked_for and any(working)
+    # Advice that is not simulated is about the first obstacle alone.
+    is_for_first_obstacle = problem.has_several_obstacles and not candidate.is_simulated
+    is_partial = candidate.is_partial or (is_for_first_obstacle and not candidate.solves_problem)
+    return is_partial and not is_asked_for and any(working)
 
 
 def _depends_on_unknown_field(candidate: Fix, problem: Problem) -> bool:
@@ -124,7 +127,9 @@ def _repeats_correction(candidate: Fix, problem: Problem, others: Sequence[Fix])
     corrections = [other for other in others if corrects_mistake(other)]
     if any(_repeats_patches(candidate, correction) for correction in corrections):
         return True
-    corrects = any(edit.corrects_misspelling for edit in candidate.edits)
+    # With several obstacles, the candidate may have another remedy for one of them.
+    misspellings = [edit.corrects_misspelling for edit in candidate.edits]
+    corrects = all(misspellings) if problem.has_several_obstacles else any(misspellings)
     if not candidate.is_simulated:
         corrects = candidate.remedy_kind in (RemedyKind.CORRECT_VALUE, RemedyKind.ROLLBACK)
     return corrects and bool(corrections) and not candidate.keeps_purpose

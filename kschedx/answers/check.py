@@ -186,7 +186,9 @@ def _collect_findings(
     node_loss = (
         settings.node_loss and RULE_OF_TOPIC[RiskTopic.NODE_LOSS].code not in settings.disabled
     )
-    options = AssessmentOptions(order="worst", reports_existing_problems=True, node_loss=node_loss)
+    options = AssessmentOptions(
+        order="worst", reports_existing_problems=True, node_loss=node_loss, lists_obstacles=True
+    )
     find_in = partial(find, control_plane, options, with_fixes=with_fixes)
     plan = plan_apply(change, snapshot, control_plane.server)
     findings, applied = find_in(plan)

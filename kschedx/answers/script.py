@@ -156,7 +156,10 @@ def _assess(
     script: Script, setup: Setup, options: UpgradeOptions, snapshot: Snapshot
 ) -> ChangeResult:
     plane = control_plane_of(setup, snapshot)
-    return assess(ScriptRun.of(plane, snapshot, script, options.timing), options)
+    return assess(
+        ScriptRun.of(plane, snapshot, script, options.timing),
+        replace(options, lists_obstacles=True),
+    )
 
 
 def _prediction(result: ChangeResult, run: SimulatedScript) -> str:

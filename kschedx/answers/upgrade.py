@@ -121,7 +121,7 @@ def simulate_upgrade(
             also=options.also,
             deletes_old_pods=True,
         )
-        return assess(rollout, options)
+        return assess(rollout, replace(options, lists_obstacles=True))
 
     # `assess_with_pod_metrics` may request the pods' resource usage from the live cluster. A caller
     # that passes a control plane simulates many rollouts, which must not each send such requests.

@@ -22,7 +22,7 @@ from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.if_pods_leave import PreemptionSummary, PreemptionVerdict
 from kschedx.diagnosis.explain.investigation import investigate
-from kschedx.diagnosis.explain.obstacles import Obstacles, obstacles_of
+from kschedx.diagnosis.explain.rejections.all_nodes import Rejections, rejections_of
 from kschedx.diagnosis.explain.rejections.blockers import Blocker
 from kschedx.diagnosis.explain.rejections.funnel import FunnelStage
 from kschedx.diagnosis.explain.situation import CAPACITY_CODES, FITS_NO_NODE, Situation
@@ -108,14 +108,14 @@ def _summarize_pod(replay: Replay, pod: Pod, add_node: _AddNodeFunction) -> Pend
     """Return the cause of one pod and what would help it, without its workload and age."""
     evidence = replay.evidence(pod, with_drift=False)
     investigation = investigate(evidence)
-    obstacles = obstacles_of(evidence) or Obstacles()
+    rejections = rejections_of(evidence) or Rejections()
     return PendingWorkload(
         namespace=pod.namespace,
         workload="",
-        cause=_main_cause_code(evidence, investigation.diagnosis, obstacles),
+        cause=_main_cause_code(evidence, investigation.diagnosis, rejections),
         pods=1,
-        preemption_helps=_preemption_helps(evidence.situation, obstacles.preemption),
-        new_node_helps=_new_node_helps(evidence, obstacles.blockers, replay, add_node),
+        preemption_helps=_preemption_helps(evidence.situation, rejections.preemption),
+        new_node_helps=_new_node_helps(evidence, rejections.blockers, replay, add_node),
         seconds=0,
         reason=investigation.shared_reason or investigation.diagnosis.state(evidence),
     )
@@ -141,11 +141,11 @@ def _add_if_known(first: int | None, second: int | None) -> int | None:
     return None if first is None or second is None else first + second
 
 
-def _main_cause_code(evidence: Evidence, diagnosis: Diagnosis, obstacles: Obstacles) -> str:
+def _main_cause_code(evidence: Evidence, diagnosis: Diagnosis, rejections: Rejections) -> str:
     """Return the code of the main reason why a pod is Pending."""
-    if obstacles.rejection is not None:  # The pod is rejected before any node is checked.
-        return obstacles.rejection.causes[0].code
-    if obstacles.blockers and evidence.situation in FITS_NO_NODE:
+    if rejections.rejection is not None:  # The pod is rejected before any node is checked.
+        return rejections.rejection.causes[0].code
+    if rejections.blockers and evidence.situation in FITS_NO_NODE:
         # The first blocker may be about nodes that the pod is not meant for. Use it only if it is
         # among the causes that the diagnosis is about, and else take the most common of those.
         # The folder of the diagnosis's class, such as "capacity", tells which causes those are.
@@ -154,7 +154,7 @@ def _main_cause_code(evidence: Evidence, diagnosis: Diagnosis, obstacles: Obstac
         node_groups = [group for group in evidence.funnel.remaining_groups if group.stage in stages]
         node_groups.sort(key=lambda group: -len(group.nodes))
         explained_codes = [group.cause.code for group in node_groups]
-        first_blocker_code = obstacles.blockers[0].cause.code
+        first_blocker_code = rejections.blockers[0].cause.code
         return (
             first_blocker_code
             if first_blocker_code in explained_codes or not explained_codes

@@ -63,10 +63,15 @@ def test_a_small_why_loads_no_slow_library_that_it_does_not_use(tmp_path: Path) 
     cluster = tmp_path / "cluster.json"
     write_list(cluster, large.cluster(nodes=10, pods=100))
 
-    loaded = loaded_by(["why", "pending-1", "-f", str(cluster), "-o", "text", "--details"])
+    question = ["why", "pending-1", "-f", str(cluster), "-o", "text", "--details"]
+
+    loaded = loaded_by(question)
+    before_fixes = loaded_by([*question, "--no-fixes"])
 
     assert "rich" in loaded
-    assert {"hashlib", "pydantic", "ssl", "tempfile", "yaml", "zipfile"}.isdisjoint(loaded)
+    assert {"pydantic", "ssl", "zipfile"}.isdisjoint(loaded)
+    # The commands of a fix are read and run like those of `try`, which needs these.
+    assert {"hashlib", "tempfile", "yaml"}.isdisjoint(before_fixes)
 
 
 def test_modules_of_why_load_neither_the_fixes_of_rollouts_nor_the_code_for_manifests() -> None:
@@ -81,13 +86,19 @@ def test_modules_of_why_load_neither_the_fixes_of_rollouts_nor_the_code_for_mani
 
 
 def test_an_answer_loads_no_code_for_products_that_the_cluster_lacks() -> None:
-    loaded = modules_loaded_by(["why", "prod/api-7", "-f", "example:pending"])
+    question = ["why", "prod/api-7", "-f", "example:pending"]
+    loaded = modules_loaded_by(question)
+    before_fixes = modules_loaded_by([*question, "--no-fixes"])
+    only_for_commands_of_fixes = (
+        "kschedx.model.api.served_kinds",
+        "kschedx.replay.apiserver.server",
+        "kschedx.changes.verdicts.assessment",
+        "kschedx.changes.detection",
+    )
     unneeded = (
         "kschedx.answers.admission",
         "kschedx.answers.excerpt_subject",
         "kschedx.answers.pod_groups",
-        "kschedx.model.api.served_kinds",
-        "kschedx.replay.apiserver.server",
         "kschedx.replay.autoscalers.karpenter.",
         "kschedx.model.cel",
         "kschedx.model.cluster.pod_groups",
@@ -102,8 +113,6 @@ def test_an_answer_loads_no_code_for_products_that_the_cluster_lacks() -> None:
         "kschedx.advice.commands.resource_patch",
         "kschedx.replay.kueue",
         "kschedx.output.reports.queues",
-        "kschedx.changes.verdicts.assessment",
-        "kschedx.changes.detection",
         "kschedx.replay.schedulers.kube.devices",
         "kschedx.replay.schedulers.legacy",
         "kschedx.replay.schedulers.volcano",
@@ -115,6 +124,7 @@ def test_an_answer_loads_no_code_for_products_that_the_cluster_lacks() -> None:
 
     assert "kschedx.diagnosis.explain.diagnoses.table" in loaded
     assert [name for name in loaded if name.startswith(unneeded)] == []
+    assert [name for name in before_fixes if name.startswith(only_for_commands_of_fixes)] == []
 
 
 @pytest.mark.parametrize(

@@ -57,8 +57,8 @@ def test_a_new_host_path_is_blamed_on_the_workload_or_on_nobody(name, tmp_path):
 
     head, _ = head_and_fixes(cell.asked_why(tmp_path, "--no-fixes"))
 
-    # A Job has no earlier revision.
-    assert ("set hostPath.path of volume logs" in head) is not name.endswith(".cronjob")
+    # These recordings have no earlier run of the CronJob.
+    assert ("added the volume logs" in head) is not name.endswith(".cronjob")
 
 
 def cures_in(fixes, cell):

@@ -492,6 +492,8 @@ class PodEdit(Edit):
     """
 
     cost: ClassVar[Cost] = Cost.POD_CHANGED
+    prefers_unread_patch: ClassVar[bool] = False
+    """Whether `unread_patch` has the whole edit, with the fields that kschedx does read."""
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         raise NotImplementedError
@@ -543,7 +545,8 @@ class PodEdit(Edit):
         step = self.workload_step(workload)
         original = cluster.snapshot.original(workload)
         path = POD_SPEC_PATHS.get(workload.kind)
-        if not step.patch and path and (patch := self.unread_patch(original, path)):
+        may_be_unread = self.prefers_unread_patch or not step.patch
+        if may_be_unread and path and (patch := self.unread_patch(original, path)):
             command = patch_command(workload.kind, workload.namespace, workload.name, patch)
             step = replace(step, patch=patch, command=command)
         if BY_TYPE[type(workload)].custom:
@@ -568,6 +571,7 @@ class PodEdit(Edit):
         # The priority is computed from the class, and is in no manifest.
         written = Pod(spec=manifest_pod_spec(item or job or pod)).with_spec(priority=None)
         patch = json_patch(written.spec, self.apply_to_pod(written).spec, path)
-        patch = patch or self.unread_patch(item and snapshot.original(item), path)
+        if self.prefers_unread_patch or not patch:
+            patch = self.unread_patch(item and snapshot.original(item), path) or patch
         command = recreate_command(item, patch, snapshot) if item and patch else NO_COMMAND
         return Step(self.code, self.message, target, patch, command)

@@ -12,6 +12,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any, ClassVar, Final, cast
 
 from kschedx.advice.edits.edit import Edit, Edits, PodEdit, Wording, apply_to_workload
+from kschedx.advice.edits.put_parts_back import PutPartsBack
 from kschedx.advice.edits.resources import LowerRequest, request_of
 from kschedx.advice.fix import Fix
 from kschedx.advice.problem import Problem
@@ -23,6 +24,7 @@ from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import replace
 from kschedx.base.words import join_all
+from kschedx.diagnosis.explain.investigation import Investigation
 from kschedx.model.api.pod import Pod, PodSpec, PodTemplate
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
@@ -30,6 +32,7 @@ from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.operators import init_containers_following, operator_of_pod
 from kschedx.model.ecosystem.schedulers import DEFAULT_NAME as DEFAULT_SCHEDULER
 from kschedx.model.snapshot.admission.unread_fields import without_added_annotations
+from kschedx.model.snapshot.snapshot import Snapshot
 
 _PLACEMENT_FIELDS: Final = {
     "node_selector": "nodeSelector",
@@ -83,8 +86,40 @@ class PutFieldsBack(PodEdit):
         return PodEdit.for_workload(edit, item, stored)
 
 
+def put_culprits_back(investigation: Investigation) -> PutPartsBack | None:
+    """Return the edit that takes back the culprits of all obstacles, if the card needs one.
+
+    A single obstacle has remedies of its own. It needs the edit only for a field that none of them
+    can put back, such as a volume, and only if the workload cannot be rolled back.
+    """
+    evidence = investigation.evidence
+    obstacles = investigation.obstacles
+    if not (obstacles and obstacles[0].parts):
+        return None
+    edit = PutPartsBack.of(obstacles, investigation.obstacle_search.change)
+    if edit is None:
+        return None
+    item = edit.change.item
+    has_own_remedy = isinstance(item, Rollable) or any(
+        part.is_read_by_scheduler or not part.volume for part in edit.parts
+    )
+    if len(obstacles) == 1 and has_own_remedy:
+        return None
+    earlier = edit.change.item_without(edit.parts).template.spec
+    cuts = _cuts_back_to(item.template.spec, earlier, evidence.pod, evidence.snapshot)
+    is_too_low = any(
+        is_earlier_request_too_low(cut, evidence.pod, evidence.cluster) for cut in cuts
+    )
+    return None if is_too_low else edit
+
+
 def _propose(search: RemedySearch) -> Iterator[Proposal]:
     """Yield an edit that restores each changed field by itself, and then all of them together."""
+    investigation = search.problem.investigation
+    if investigation and (edit := put_culprits_back(investigation)):
+        yield ProposedEdits((edit,), is_exact=True)
+        if any(fix.solves_problem and fix.edits == (edit,) for fix in search.fixes):
+            return
     workload = search.problem.workload
     earlier = search.problem.earlier_template
     if workload is None or earlier is None or not earlier.spec.containers:
@@ -95,14 +130,17 @@ def _propose(search: RemedySearch) -> Iterator[Proposal]:
         for name in _PLACEMENT_FIELDS
         if _field_value(spec, name) != _field_value(earlier.spec, name)
     ]
-    cuts = tuple(_restore_requests(spec, earlier.spec, search))
+    cuts = tuple(
+        cut
+        for cut in _cuts_back_to(spec, earlier.spec, search.pod, search.cluster.snapshot)
+        if not is_earlier_request_too_low(cut, search.pod, search.cluster)
+    )
     choices: list[Edits] = [(PutFieldsBack((name,), earlier.spec),) for name in changed]
     choices += [(cut,) for cut in cuts]
     if len(choices) > 1:
         field_edits = [PutFieldsBack(tuple(changed), earlier.spec)] if changed else []
         choices.append((*field_edits, *cuts))
 
-    investigation = search.problem.investigation
     diagnosis_edits = proposals_for(investigation).edits if investigation else ()
     templates_of_diagnosis = [
         _template_after(edits, workload) for edits in diagnosis_edits if _are_all_pod_edits(edits)
@@ -129,19 +167,17 @@ def _field_value(spec: PodSpec, name: str) -> object:
     return value
 
 
-def _restore_requests(
-    spec: PodSpec, earlier: PodSpec, search: RemedySearch
+def _cuts_back_to(
+    spec: PodSpec, earlier: PodSpec, pod: Pod, snapshot: Snapshot
 ) -> Iterator[LowerRequest]:
-    """Yield an edit that restores each raised request, unless the app is known to need more."""
-    pod = search.pod
-    snapshot = search.cluster.snapshot
+    """Yield an edit that restores each request that is higher in `spec` than in `earlier`."""
     for container in containers_of(spec):
         for resource in sorted(container.resources.requests):
             now = request_of(spec, container.name, resource)
             before = request_of(earlier, container.name, resource)
             if not 0 < before < now:
                 continue
-            cut = LowerRequest(
+            yield LowerRequest(
                 resource,
                 now,
                 before,
@@ -150,8 +186,6 @@ def _restore_requests(
                 followers=init_containers_following(pod, container.name, snapshot),
                 keeps_limit=bool(operator_of_pod(pod, snapshot)),
             )
-            if not is_earlier_request_too_low(cut, pod, search.cluster):
-                yield cut
 
 
 def _are_all_pod_edits(edits: Edits) -> bool:

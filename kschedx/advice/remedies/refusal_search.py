@@ -35,7 +35,11 @@ from kschedx.advice.remedies.diagnosis_steps.proposals import Proposals
 from kschedx.advice.remedies.lower_request import lower_request_without_surge
 from kschedx.advice.remedies.node_search.edit_sets import is_fixable
 from kschedx.advice.remedies.raise_quota import count_pods_needing_quota
-from kschedx.advice.remedies.second_step import edited_field, second_step_fixes
+from kschedx.advice.remedies.second_step import (
+    edited_field,
+    node_against_preemption,
+    second_step_fixes,
+)
 from kschedx.advice.remedies.stop_old_pod_first import leaner_strategies
 from kschedx.advice.remedies.table import remedies
 from kschedx.advice.remedies.take_back_culprit import edits_to_take_back
@@ -111,6 +115,8 @@ class _RefusalEdits(ProposedEdits, kw_only=True):
     """The refusals for which the proposal already has edits, as (code, object at fault)."""
     second_step: Edits = ()
     """The proposal's last edits, if they are for pods that are accepted but then get no node."""
+    spares_others: bool = False
+    """Whether the second step is to keep the accepted pods from preempting others."""
 
 
 def edits_against_refusal(
@@ -270,11 +276,16 @@ class RefusalSolver(Solver[_RefusalEdits]):
 
         first_step = tuple(edit for edit in proposed.edits if edit not in proposed.second_step)
         if proposed.second_step:
-            edits = self._combine_steps(first_step, proposed.second_step)
+            edits = self._combine_steps(
+                first_step, proposed.second_step, spares_others=proposed.spares_others
+            )
             if not edits:
                 return None
+            if proposed.spares_others:  # the nodes must be there before the pods are accepted
+                edits = tuple(sorted(edits, key=lambda edit: not isinstance(edit, AddNode)))
         else:
             edits = fit_amounts(first_step, self._reaches_goal, self._wanted_pods)
+            self._queue_node_against_preemption(edits)
             edits = edits or self._with_second_step(first_step)
         if not edits:
             # No amounts reach the goal, so the fix only gets the pods accepted.
@@ -515,9 +526,22 @@ class RefusalSolver(Solver[_RefusalEdits]):
                 )
         return combined
 
-    def _combine_steps(self, first: Edits, second: Edits) -> Edits:
+    def _queue_node_against_preemption(self, edits: Edits) -> None:
+        """If the accepted pods get their nodes only by preemption, later try new nodes too."""
+        if not (edits and remedy_kind_of(edits).is_repair) or self._evicts_nobody(edits):
+            return
+        if node := node_against_preemption(self._pod, self._plane, self._cluster):
+            steps = _RefusalEdits((*edits, node), second_step=(node,), spares_others=True)
+            self._other_second_steps.append(steps)
+
+    def _evicts_nobody(self, edits: Edits) -> bool:
+        outcome = self._outcome(edits)
+        return self._reaches_goal(edits) and outcome is not None and not outcome.harm.most
+
+    def _combine_steps(self, first: Edits, second: Edits, *, spares_others: bool = False) -> Edits:
         """Return both steps with the mildest amounts that work; empty if they make no good fix."""
-        combined = fit_amounts((*first, *second), self._reaches_goal, self._wanted_pods)
+        works = self._evicts_nobody if spares_others else self._reaches_goal
+        combined = fit_amounts((*first, *second), works, self._wanted_pods)
         # `fit_amounts` drops needless edits. Without the first, the rest is a fix of its own.
         keeps_first_step = combined and combined[0].code == first[0].code
         return combined if keeps_first_step and not self._tested(combined).harm else ()

@@ -15,6 +15,7 @@ from kschedx.advice.edits.workloads import RaiseQuota
 from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.autoscaler.pools import adds_autoscaled_node, karpenter_pool_fixes
 from kschedx.advice.remedies.diagnosis_steps.proposals import Proposals
+from kschedx.advice.remedies.new_nodes.models import node_copy_edits
 from kschedx.advice.remedies.node_search.search import Hints, solve_pod
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.review import Review
@@ -22,7 +23,9 @@ from kschedx.base.record import replace
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.priority_claim import deserves_priority
 from kschedx.diagnosis.explain.investigation import investigate
+from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.ownership import is_one_per_node
+from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.simulate.control_plane import ControlPlane
 
@@ -34,7 +37,8 @@ def second_step_fixes(
 
     `evidence` is about that pod. `before` is the real cluster, which the fixes must be possible in.
     """
-    proposals = Proposals(investigate(replace(evidence, planned=True)))
+    investigation = investigate(replace(evidence, planned=True))
+    proposals = Proposals(investigation)
     scaling = plane.autoscaling
     autoscaler = scaling and scaling.model_for(before)
 
@@ -46,7 +50,9 @@ def second_step_fixes(
             can_be_made &= not any(adds_autoscaled_node(autoscaler, edit, before) for edit in edits)
         return changes_other_fields and can_be_made and proposals.proposer.allows(edits)
 
-    hints = Hints(proposals.edits, allows, oversized_resources=evidence.oversized_resources)
+    hints = Hints(
+        proposals.edits, allows, investigation.later_rejections, evidence.oversized_resources
+    )
     scheduler = plane.scheduler_for(evidence.pod)
     results = solve_pod(evidence.attempt, evidence.cluster, scheduler, hints, Review())
     fixes = [fix for fix in results if not fix.harm]
@@ -62,6 +68,15 @@ def second_step_fixes(
         if pool_changes:
             fixes.insert(0, pool_changes[0])
     return fixes
+
+
+def node_against_preemption(pod: Pod, plane: ControlPlane, cluster: ClusterView) -> AddNode | None:
+    """Return a copy of a node that the pod may use; None if an autoscaler manages its nodes."""
+    node = next(node_copy_edits(cluster.view(pod), TargetPools(pod, cluster)), None)
+    if node is None or node.difference_count:
+        return None
+    autoscaler = plane.autoscaling and plane.autoscaling.model_for(cluster)
+    return None if autoscaler and adds_autoscaled_node(autoscaler, node, cluster) else node
 
 
 def _edits_real_object(edit: Edit, nodes: Container[str]) -> bool:

@@ -332,7 +332,7 @@ class _ValueSearch(Record, dict=True):
             # The workloads that the command writes stay as they were: only the arguments edit them.
             snapshot = cluster.snapshot.with_objects(filter(None, workloads))
             script = replace(script, snapshot=snapshot)
-        trial = assess(script, replace(self.result.options, undo=False))
+        trial = assess(script, replace(self.result.options, undo=False, lists_obstacles=False))
         return (
             trial if is_issue_gone(self.issue, self.result.assessment, trial.assessment) else None
         )

@@ -11,6 +11,7 @@ from typing import Final
 
 from kschedx.advice.edits.rollback import CorrectChange
 from kschedx.advice.fix import Fix
+from kschedx.advice.remedies.corrections.at_fault import FaultLocation
 from kschedx.advice.remedies.corrections.blame import CorrectableChange, is_issue_gone
 from kschedx.advice.remedies.corrections.change_parts import ChangePart, parts_of
 from kschedx.advice.remedies.corrections.corrected import CorrectionResult
@@ -22,7 +23,7 @@ from kschedx.changes.detection.manifests import assess_manifests
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, SuspectField
-from kschedx.changes.verdicts.risk import Issue, RiskTopic
+from kschedx.changes.verdicts.risk import Issue, Risk, RiskTopic
 from kschedx.model.api.field_paths import resolve_path_keys
 
 _MAX_TRIALS: Final = 8
@@ -40,7 +41,7 @@ def with_corrected_origins(
     An issue that has corrections is returned with the corrected field as its first suspect.
     """
     control_plane = result.worst.scenario.control_plane
-    options = replace(result.options, undo=False)
+    options = replace(result.options, undo=False, lists_obstacles=False)
 
     def assess_plan(changed: ApplyPlan) -> ChangeResult:
         applied = ManifestApply.of(changed, control_plane).simulate()
@@ -65,7 +66,10 @@ def with_corrected_origins(
         by_origin_id.setdefault(id(issue.origin), corrected or CorrectionResult())
         if corrected and corrected.is_cut_short:
             break  # the limit on the work of all searches is reached
-    return [_blame_corrected_field(issue, by_origin_id.get(id(issue.origin))) for issue in issues]
+    return [
+        _blame_corrected_field(issue, by_origin_id.get(id(issue.origin)), result)
+        for issue in issues
+    ]
 
 
 def _reuse_corrections(
@@ -103,7 +107,7 @@ def _may_be_mistake(issue: Issue) -> bool:
 
 
 def _blame_corrected_field(
-    issue: Issue, corrected: CorrectionResult | None
+    issue: Issue, corrected: CorrectionResult | None, result: ChangeResult
 ) -> tuple[Issue, CorrectionResult | None]:
     """Make the corrected field the issue's first suspect, and return it with the corrections."""
     origin = issue.origin
@@ -111,9 +115,19 @@ def _blame_corrected_field(
         return issue, None
     suspects = origin.suspects
     if corrected.parts:
-        # A correction may change several objects. Prefer a field of the issue's own object.
-        part = min(corrected.parts, key=lambda part: part.name != origin.object)
-        if part.path and part.new is not None:
+        # A correction may be for several objects and issues. Prefer a field of this one.
+        at_fault = FaultLocation(issue, result)
+        part = min(
+            corrected.parts,
+            key=lambda part: (part.name != origin.object, not at_fault.has_part(part)),
+        )
+        # Each of several obstacles points at its own culprit already.
+        is_one_of_several = isinstance(issue, Risk) and len(issue.obstacles) > 1
+        if (
+            part.path
+            and part.new is not None
+            and (at_fault.has_part(part) or not is_one_of_several)
+        ):
             suspects = (_as_suspect_field(part), *suspects)
     return replace(issue, origin=replace(origin, suspects=suspects)), corrected
 

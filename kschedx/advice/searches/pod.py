@@ -100,6 +100,7 @@ class PodSearch(FixSearch):
             workload=evidence.template_owner or job_of_pod(evidence.pod, evidence.snapshot),
             culprit=self.investigation.culprit if self.outcomes else None,
             investigation=self.investigation,
+            has_several_obstacles=len(self.investigation.obstacles) > 1,
             has_outdated_template=bool(
                 evidence.what_if.outdated or propose_recreating_job(evidence, self.scheduler)
             ),
@@ -199,10 +200,9 @@ class PodSearch(FixSearch):
 
         For a pod that the scheduler skips, as with a gate, that is what it would find if it tried.
         """
-        second = self.investigation.second_cause
-        evidence = self.evidence.if_tried if self.diagnosis.shows_if_tried else None
-        if second is not None:
-            evidence = second.evidence
+        evidence = self._after_first_obstacle
+        if evidence is None and self.diagnosis.shows_if_tried:
+            evidence = self.evidence.if_tried
         if evidence is None or evidence.situation not in LACKS_A_NODE:
             return
         search = PodSearch(investigate(evidence), self.scheduler, is_second_cause=True)
@@ -213,15 +213,20 @@ class PodSearch(FixSearch):
                 best = self._tested_after_repair(best).with_steps(()).in_doubt()
             yield replace(best, relation=Relation.FOLLOW_UP)
 
+    @property
+    def _after_first_obstacle(self) -> Evidence | None:
+        """The replay of the pod once its first obstacle is gone, if it then stays Pending."""
+        return next((later.evidence for later in self.investigation.later_rejections), None)
+
     def _tested_after_repair(self, fix: Fix) -> Fix:
         """Return a fix for the second cause with its outcome on the repaired nodes.
 
         It stays untested if the repair is not one of nodes alone.
         """
-        second = self.investigation.second_cause
-        if self.outcomes is None or second is None or second.evidence.pod != self.evidence.pod:
+        second = self._after_first_obstacle
+        if self.outcomes is None or second is None or second.pod != self.evidence.pod:
             return fix
-        outcomes = OutcomeSimulator(self.outcomes.control_plane, second.evidence.cluster)
+        outcomes = OutcomeSimulator(self.outcomes.control_plane, second.cluster)
         tested = outcomes.tested(fix, self.evidence.pod)
         assumption = assumption_row("the fix above has worked")
         return tested.with_rows(assumption) if tested.outcome else fix

@@ -6,7 +6,7 @@ refused. The usual search (`ChangeSearch`) proposes other edits, such as more no
 """
 
 import json
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import takewhile
 from typing import Any, Final
 
@@ -36,8 +36,11 @@ from kschedx.changes.deploy.simulated import SimulatedScript
 from kschedx.changes.detection.assess import assess
 from kschedx.changes.detection.detectors.namespaces import is_namespace_loss
 from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.verdicts.blamed_part import BlamedPart, in_order_of_obstacles
 from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.changes.verdicts.risk import Issue, origin_of
+from kschedx.changes.verdicts.risk import Issue, Risk, origin_of
+from kschedx.diagnosis.explain.obstacles.wording import culprit_rows
+from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.field_paths import with_field
 from kschedx.model.snapshot.files.manifests import parse_manifests
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -55,7 +58,7 @@ def script_fixes(result: ChangeResult, run: SimulatedScript, *, wants_all: bool)
     search also for the fixes that only --details shows.
     """
     script = run.scenario.with_step(ends_with=None)
-    options = replace(result.options, undo=False, max_explained_losses=0)
+    options = replace(result.options, undo=False, max_explained_losses=0, lists_obstacles=False)
 
     def reassess(corrections: Sequence[FieldCorrection], in_all_orders: bool) -> ChangeResult:  # noqa: FBT001
         scenario = script.with_step(corrections=corrections)
@@ -84,13 +87,26 @@ def script_fixes(result: ChangeResult, run: SimulatedScript, *, wants_all: bool)
         worst_issue = correctable[0] if correctable else issues[0]
         search = HelmSearch(search, worst_issue, result, run, corrected)
 
-    leading_workload = result.assessment.leading_risk.workload if result.assessment.risks else None
+    leading = result.assessment.leading_risk if result.assessment.risks else None
     writes = (write for end in run.ends for write in end.request.sent_writes)
     return replace(
         ChangeFixes.of(advise(search)).with_diffs_of(manifests_in(writes)),
-        blamed=corrected.blamed,
-        rows=tuple(blame_rows(corrected.blamed, leading_workload, has_lines=run.has_several_lines)),
+        blamed=in_order_of_obstacles(corrected.blamed, leading.obstacles if leading else ()),
+        rows=tuple(_cause_rows(corrected.blamed, leading, run)),
     )
+
+
+def _cause_rows(
+    blamed: Sequence[BlamedPart], risk: Risk | None, run: SimulatedScript
+) -> Iterable[Row]:
+    """Return the rows on the parts of the script that are to blame for its leading risk."""
+    obstacles = risk.obstacles if risk else ()
+    if len(obstacles) > 1 and any(obstacle.culprit for obstacle in obstacles):
+        return ()  # the risk has the rows already: each culprit below its obstacle
+    if len({part.short_message for part in blamed}) > 1 and obstacles and obstacles[0].parts:
+        # Some of these fields are only needed to take others back, as a request is for its limit.
+        return culprit_rows(obstacles[0], Label.CAUSE)
+    return blame_rows(blamed, risk.workload if risk else None, has_lines=run.has_several_lines)
 
 
 def _find_corrections(change: CorrectableChange, issue: Issue) -> CorrectionResult:

@@ -69,6 +69,7 @@ class WorkloadSearch(FixSearch):
             pod=evidence.pod,
             workload=subject.item if isinstance(subject.item, Workload) else None,
             culprit=self.investigation.culprit,
+            has_several_obstacles=len(self.investigation.obstacles) > 1,
             can_be_repeated=is_refused and is_in_rollout(subject.item, evidence.snapshot),
             waits_for_old_pods=is_refused,
             exceeds_quota=exceeds_quota,
@@ -118,6 +119,8 @@ class WorkloadSearch(FixSearch):
         else:
             return manual
 
+        if isinstance(workload, Workload):
+            candidates = [*self._put_back(workload), *candidates]
         if not (may_roll_back and isinstance(workload, Rollable)):
             return candidates
         rollback = self._rollback(workload, manual)
@@ -126,6 +129,20 @@ class WorkloadSearch(FixSearch):
         # The examined rollback replaces any that the diagnosis has suggested.
         others = [fix for fix in candidates if UndoRollout not in map(type, fix.all_edits)]
         return [*others, rollback]
+
+    def _put_back(self, workload: Workload) -> list[Fix]:
+        """Return the fix that takes back the culprits of all obstacles, if there is one."""
+        if not self.investigation.obstacles:
+            return []
+        from kschedx.advice.remedies.put_back import put_culprits_back
+
+        edit = put_culprits_back(self.investigation)
+        pod = _new_pod_of(workload)
+        fix = self._outcomes.tested(Fix((edit,)), pod) if edit else None
+        if fix is None or not fix.solves_problem:
+            return []
+        wording = wording_for(pod, self.investigation.evidence.cluster)
+        return [InCluster(wording, self._outcomes).priced(fix)]
 
     def _simulated(self, manual: list[Fix], pod: Pod) -> list[Fix]:
         """Return the manual steps, those with edits simulated for the workload of `pod`."""

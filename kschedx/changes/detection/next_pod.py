@@ -220,8 +220,8 @@ class NextPod(Record, dict=True):
             reason = refusal_reason(self.claim_refusal)
             rows = tuple(refusal_rows(self.claim_refusal))
             return Summary(reason, rows, symptom="a new pod would stay Pending")
-        if self.lack and self.lack.is_certain:
+        if self.lack and self.lack.is_certain and self.gets_node is not False:
             return Summary(self.lack.clause)
-        return replace(
-            pending_summary(self.evidence(), name=""), symptom="a new pod would stay Pending"
-        )
+        # The further obstacles are added to the risk, which knows what the change writes.
+        summary = pending_summary(self.evidence(), name="", lists_obstacles=False)
+        return replace(summary, symptom="a new pod would stay Pending")

@@ -79,6 +79,8 @@ class AssessmentOptions(Record):
     """
     tests_possible_rollouts: bool = True
     """Whether to test the rollouts that manifests may start although they seem unchanged."""
+    lists_obstacles: bool = False
+    """Whether to find all that stops a stuck workload's pods. A test of a fix needs the first."""
     node_loss: bool = False
     """Whether to test if the written workloads could lose any one node."""
 

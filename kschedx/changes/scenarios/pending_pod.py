@@ -79,11 +79,20 @@ def with_autoscaler(evidence: Evidence, world: World) -> Evidence:
     return replace(evidence, replay_autoscaler=replay)
 
 
-def pending_summary(evidence: Evidence, name: str, today: ClusterView | None = None) -> Summary:
+def with_scale_ups(evidence: Evidence, world: World) -> Evidence:
+    """Let the evidence ask the autoscaler about any pod, if the cluster has one."""
+    if (answer := scale_up(world, evidence.pod)) is None:
+        return evidence
+    return replace(evidence, replay_autoscaler=lambda pod: scale_up(world, pod) or answer)
+
+
+def pending_summary(
+    evidence: Evidence, name: str, today: ClusterView | None = None, *, lists_obstacles: bool = True
+) -> Summary:
     """Return the reason and the rows that `why` would show for the pod, which is called `name`.
 
     `today` is the cluster before the simulation. If it is given, a row about something that has
-    changed since begins with "by then".
+    changed since begins with "by then". Without `lists_obstacles`, only the first one is named.
     """
     from kschedx.diagnosis.explain.diagnoses.capacity.lacks_room import describe_shortage
     from kschedx.diagnosis.explain.diagnoses.table import diagnose
@@ -93,7 +102,9 @@ def pending_summary(evidence: Evidence, name: str, today: ClusterView | None = N
     if evidence.attempt.winners:
         return Summary("it fits a node, but nothing makes the scheduler retry it", symptom=symptom)
     # Leads blame a component by events and ages, which a simulated pod does not have.
-    investigation = Investigation(evidence, diagnose(evidence), needs=(), leads=())
+    investigation = Investigation(
+        evidence, diagnose(evidence), needs=(), leads=(), lists_obstacles=lists_obstacles
+    )
 
     rows = [row.as_detail() if row.label is Label.PREEMPTION else row for row in investigation.rows]
     if today is not None:

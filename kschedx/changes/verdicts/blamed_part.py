@@ -5,8 +5,11 @@ without one of its parts, such as a mistyped nodeSelector. If the risk is then g
 reports that part as a `BlamedPart`.
 """
 
+from collections.abc import Sequence
+
 from kschedx.base.published import Hidden
 from kschedx.base.record import Record
+from kschedx.diagnosis.explain.obstacles.obstacle import PodObstacle
 from kschedx.model.cluster.references import ObjectName
 
 
@@ -22,3 +25,16 @@ class BlamedPart(Record):
     """What the change does, such as "changes nodeSelector.pool of Deployment a/b to appz"."""
     short_message: Hidden[str] = ""
     """`message` without the object's name, for an answer that has named the object already."""
+
+
+def in_order_of_obstacles(
+    parts: Sequence[BlamedPart], obstacles: Sequence[PodObstacle]
+) -> tuple[BlamedPart, ...]:
+    """Return the parts with those first that cause the first obstacle of a workload's pods."""
+    culprit = obstacles[0].culprit if len(obstacles) > 1 else ()
+
+    def causes_first(part: BlamedPart) -> bool:
+        fields = (change.field for change in culprit if change.object == part.object)
+        return any(field.partition("[")[0] in part.field for field in fields)
+
+    return tuple(sorted(parts, key=lambda part: not causes_first(part)))

@@ -12,6 +12,7 @@ from typing import Any, Final, Self
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
 from kschedx.changes.verdicts.origin import RiskFacts, RiskOrigin
+from kschedx.diagnosis.explain.obstacles.obstacle import PodObstacle
 from kschedx.diagnosis.rows.row import Row
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.references import ObjectName
@@ -231,6 +232,8 @@ class Risk(Record):
     """A clause on why it happens; empty if the cause was not worked out."""
     is_certain: bool = True
     """False if it happens only in some orders of events, or under a condition."""
+    obstacles: tuple[PodObstacle, ...] = ()
+    """What keeps the workload's new pods from running, in order; empty for other kinds of risk."""
     is_unavoidable: Hidden[bool] = False
     """Whether the change always has this risk, as a restart of a single replica has an outage."""
     outcome: Hidden[ChangeOutcome | None] = None

@@ -9,10 +9,10 @@ which is a `Repair`, and `gets_further` tests it.
 from kschedx.base.record import replace
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.rejections.funnel import FunnelStage, stage_of
+from kschedx.diagnosis.explain.repairs import Repair, carry_over, last_stage
 from kschedx.diagnosis.explain.resources.requests import RequestOrigin
-from kschedx.diagnosis.explain.second_cause import Repair
 from kschedx.model.api.node import Node
-from kschedx.model.api.pod import Container, Pod, PodSpec, PodTemplate
+from kschedx.model.api.pod import Container, Pod, PodTemplate
 from kschedx.model.api.quantity import format_exact
 from kschedx.model.api.release import Release
 from kschedx.model.api.workloads.workload import Workload
@@ -34,17 +34,12 @@ def gets_further(repair: Repair | None, evidence: Evidence) -> bool:
         return True
     after = repair.replay(evidence)
     # `after` is None if the pod may then get a node, or cannot be replayed.
-    if after is None or _last_stage(after) > _last_stage(evidence):
+    if after is None or last_stage(after) > last_stage(evidence):
         return True
     nodes = evidence.funnel.remaining_nodes
     fewest_after = min(_count_obstacles(node, after) for node in nodes)
     fewest_before = min(_count_obstacles(node, evidence) for node in nodes)
     return fewest_after < fewest_before
-
-
-def _last_stage(evidence: Evidence) -> FunnelStage:
-    """Return the latest stage of checks, such as TAINTS, at which a node rejects the pod."""
-    return max((group.stage for group in evidence.remaining_groups), default=FunnelStage.PINNED)
 
 
 def _count_obstacles(node: str, evidence: Evidence) -> tuple[int, int]:
@@ -159,9 +154,4 @@ def repair_with_template(
     admission = Admission(evidence.snapshot, Release())
     before = next_pod_of(owner, admission, current).spec
     after = next_pod_of(owner, admission, other).spec
-    changed = {
-        field: getattr(after, field)
-        for field in PodSpec.__struct_fields__
-        if getattr(after, field) != getattr(before, field)
-    }
-    return Repair(change_pod=lambda pod: pod.with_spec(**changed))
+    return Repair(change_pod=lambda pod: carry_over(pod, before, after))

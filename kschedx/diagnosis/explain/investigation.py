@@ -13,7 +13,8 @@ from collections.abc import Hashable, Iterable, Iterator, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Final, Literal
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import cached_property, replace
+from kschedx.base.words import join_all
 from kschedx.diagnosis.explain.autoscaling.rows import autoscaler_rows
 from kschedx.diagnosis.explain.blame import gets_further, repair_meeting_need
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
@@ -54,9 +55,8 @@ from kschedx.diagnosis.explain.rejections.node_rows import node_rows
 from kschedx.diagnosis.explain.reported.preempted import Preemptions
 from kschedx.diagnosis.explain.resources.requests import request_origins
 from kschedx.diagnosis.explain.resources.rows import needs_rows
-from kschedx.diagnosis.explain.second_cause import short_clause
 from kschedx.diagnosis.explain.shared_cause import shared_cause_key
-from kschedx.diagnosis.explain.situation import Situation
+from kschedx.diagnosis.explain.situation import LACKS_A_NODE, Situation
 from kschedx.diagnosis.rows.naming import Naming
 from kschedx.diagnosis.rows.outcomes import what_stops_the_rest
 from kschedx.diagnosis.rows.row import Label, Row, fit_rows_to_card
@@ -73,6 +73,8 @@ from kschedx.replay.engine.causes.room import InsufficientResource
 
 if TYPE_CHECKING:
     from kschedx.diagnosis.explain.history.culprit import Culprit
+    from kschedx.diagnosis.explain.obstacles.hindrance import FoundObstacle
+    from kschedx.diagnosis.explain.obstacles.in_cluster import ObstacleSearch
 
 _MAX_DEPTH: Final = 3
 """The length of the longest chain: a pod, the agent that it waits for, and what that waits for.
@@ -85,35 +87,6 @@ _LATE_ACTOR_CODES: Final = ("actor-idle", "actor-unknown")
 """The codes of the leads about an actor that has not acted, but is not seen to be broken."""
 
 
-class SecondCause(Record):
-    """What keeps a pod Pending once its first cause is repaired."""
-
-    condition: str
-    """The assumed repair as a clause, such as "even with a toleration"."""
-    evidence: Evidence
-    """The replay of the pod after the repair."""
-    diagnosis: Diagnosis
-
-    @property
-    def row(self) -> Row:
-        reason = self.diagnosis.reason(self.evidence)
-        return Row(Label.THEN, f"{self.condition}, it stays Pending: {reason}", is_replayed=True)
-
-
-def find_second_cause(diagnosis: Diagnosis, evidence: Evidence) -> SecondCause | None:
-    """Return what would keep the pod Pending once the cause in `diagnosis` is repaired.
-
-    Return None if the pod may then get a node, or if the repair cannot be replayed.
-    """
-    repair = diagnosis.repair(evidence) if evidence.replayed else None
-    if repair is None or evidence.gets_new_node:
-        return None
-    after = repair.replay(evidence)
-    if after is None:
-        return None
-    return SecondCause(repair.condition, after, diagnose(after))
-
-
 class Investigation(TracedDiagnosis):
     """A diagnosis with its leads, and the headline and the rows that follow from both.
 
@@ -123,6 +96,41 @@ class Investigation(TracedDiagnosis):
 
     displacement: Suspect | None = None
     """How the pod's predecessor lost its node to another pod, such as by preemption; or None."""
+    lists_obstacles: bool = True
+    """False if the caller looks for the pod's further obstacles itself."""
+
+    @cached_property
+    def obstacle_search(self) -> "ObstacleSearch":
+        from kschedx.diagnosis.explain.obstacles.in_cluster import ObstacleSearch
+
+        return ObstacleSearch(self.evidence, self.diagnosis)
+
+    @cached_property
+    def obstacles(self) -> "tuple[FoundObstacle, ...]":
+        """What keeps the pod from running, in order: the diagnosed cause, and what is behind it."""
+        evidence = self.evidence
+        subject = evidence.subject
+        is_stuck = evidence.situation in LACKS_A_NODE
+        if subject is not None:
+            is_stuck = bool(subject.state.not_created) or not subject.pods
+        return self.obstacle_search.obstacles() if self.lists_obstacles and is_stuck else ()
+
+    @cached_property
+    def later_rejections(self) -> "tuple[Investigation, ...]":
+        """The diagnoses of the later obstacles that keep the pod from a node, each by itself."""
+        return tuple(
+            Investigation(found.evidence, found.diagnosis, (), (), lists_obstacles=False)
+            for found in (obstacle.found for obstacle in self.obstacles[1:])
+            if found.evidence and found.diagnosis
+        )
+
+    @property
+    def _later_obstacle_clause(self) -> str:
+        if len(self.obstacles) <= 1:
+            return ""
+        from kschedx.diagnosis.explain.obstacles.wording import second_obstacle_clause
+
+        return second_obstacle_clause(self.obstacles)
 
     @cached_property
     def culprit(self) -> "Culprit | None":
@@ -136,7 +144,9 @@ class Investigation(TracedDiagnosis):
             return None
         from kschedx.diagnosis.explain.history.culprit import culprit_of
 
-        return culprit_of(self.evidence, self.displacement)
+        blamed = self.obstacles[0].culprit if self.obstacles else ()
+        in_template = join_all([change.what for change in blamed if change.field])
+        return culprit_of(self.evidence, self.displacement, in_template)
 
     @property
     def should_suggest_priority(self) -> bool:
@@ -180,11 +190,6 @@ class Investigation(TracedDiagnosis):
         return lowest_priority_that_helps(self.evidence) if self.should_suggest_priority else None
 
     @cached_property
-    def second_cause(self) -> SecondCause | None:
-        """What would block the pod once its first cause is repaired; None if nothing is known."""
-        return find_second_cause(self.diagnosis, self.evidence)
-
-    @cached_property
     def cause(self) -> Statement:
         """The reason that the diagnosis gives, together with what it rests on.
 
@@ -202,18 +207,24 @@ class Investigation(TracedDiagnosis):
 
     @cached_property
     def headline_clauses(self) -> tuple[Statement, ...]:
-        """The one or two facts of the headline: the cause, and a lead or the second cause."""
-        second_cause_clause = short_clause(self.second_cause.evidence) if self.second_cause else ""
+        """The one or two facts of the headline: the cause, and a lead or the second obstacle."""
         autoscaler_clause = self.diagnosis.autoscaler_clause(self.evidence)
         is_declared = self._is_lead_declared
         nodes_differ = len(self.evidence.remaining_groups) > 1
         return headline(
             self.cause,
-            self.decisive_lead,
-            autoscaler_clause or second_cause_clause,
+            self._headline_lead,
+            autoscaler_clause or self._later_obstacle_clause,
             is_declared=is_declared,
             nodes_differ=nodes_differ,
         )
+
+    @property
+    def _headline_lead(self) -> Lead | None:
+        """The `decisive_lead`, unless it is only a hint, and gives way to a second obstacle."""
+        lead = self.decisive_lead
+        is_hint = lead is not None and lead.code == "similar-name"
+        return None if is_hint and self._later_obstacle_clause else lead
 
     @property
     def reason(self) -> str:
@@ -264,8 +275,8 @@ class Investigation(TracedDiagnosis):
         shared = self.diagnosis.shared_reason(self.evidence)
         if self.headline_clauses[0] is not self.cause:
             return self.reason  # a lead has replaced the cause in the headline
-        # The list keeps a clause on a lead or on the autoscaler, but not one on the second cause.
-        if self.decisive_lead or self.diagnosis.autoscaler_clause(self.evidence):
+        # The list keeps a clause on a lead or on the autoscaler, but not one on a later obstacle.
+        if self._headline_lead or self.diagnosis.autoscaler_clause(self.evidence):
             return ", and ".join((shared, *(clause.text for clause in self.headline_clauses[1:])))
         return shared
 
@@ -304,20 +315,44 @@ class Investigation(TracedDiagnosis):
         # What the culprit's rows say about changes and preemptions is not repeated by others.
         culprit = self.culprit
         change_codes = {change.code for change in culprit.changes} if culprit else set()
+        blame_rows = list(self._blame_rows())
         leads_with_rows = [lead for lead in self.leads if lead.rows]
         for lead in leads_with_rows[:_MAX_LEADS]:
-            if not (lead.code == "revision-changed" and culprit):
+            if not (lead.code == "revision-changed" and blame_rows):
                 rows += self._lead_rows(lead)
+        if self.decisive_lead is not None and self._headline_lead is None:
+            rows.append(Row.of(Label.FOUND, self.decisive_lead.statement))
         if self._preemptions is not None and ChangeCode.PREEMPTED not in change_codes:
             rows.append(self._preemptions.row)
-        if culprit:
-            rows += culprit.rows(evidence)
+        rows += blame_rows
+        if len(self.obstacles) > 1:
+            from kschedx.diagnosis.explain.obstacles.wording import later_obstacle_rows
 
-        if self.second_cause is not None:
-            rows.append(self.second_cause.row)
+            rows += later_obstacle_rows(self.obstacles, Label.CHANGED)
         return fit_rows_to_card(
             map(self._hide_unexpected_preemption, rows), keep=(Label.PREEMPTION,)
         )
+
+    def _blame_rows(self) -> Iterator[Row]:
+        """Yield the rows on the recent changes that are to blame for the first obstacle."""
+        culprit = self.culprit
+        first, *later = self.obstacles or (None,)
+        if culprit is not None:
+            # `culprit` is what must be undone so that the pod fits, whatever stops it first.
+            blamed_later = {change.object for obstacle in later for change in obstacle.culprit}
+            is_for_later = any(change.object in blamed_later for change in culprit.changes)
+            is_own = bool(later and first and first.parts) and culprit.is_own
+            if not (is_for_later or is_own):
+                yield from culprit.rows(self.evidence)
+                return
+            for suspect in culprit.suspects:
+                if suspect.change.suffices and not (
+                    suspect.is_own or suspect.change.object in blamed_later
+                ):
+                    yield Row(Label.CHANGED, suspect.change.clause, is_replayed=True)
+        if first is not None and (later or first.parts):
+            for change in first.culprit:
+                yield Row(Label.CHANGED, change.message, is_replayed=True)
 
     def _hide_unexpected_preemption(self, row: Row) -> Row:
         """Return the row, as a detail if it is about a preemption that no reader would expect."""
@@ -557,19 +592,19 @@ def _raised_resources(evidence: Evidence) -> list[str]:
 
 
 def headline(
-    cause: Statement, lead: Lead | None, second_cause: str, *, is_declared: bool, nodes_differ: bool
+    cause: Statement, lead: Lead | None, second_fact: str, *, is_declared: bool, nodes_differ: bool
 ) -> tuple[Statement, ...]:
     """Return the one or two facts of the headline: the symptom, and what is behind it.
 
     `cause` is the reason of the diagnosis, and `lead` the decisive lead. Without a lead, the
-    clause `second_cause` is the second fact, if it is not empty. `is_declared` says whether the
+    clause `second_fact` is the second fact, if it is not empty. `is_declared` says whether the
     diagnosis declares the need that the lead is about. `nodes_differ` says whether the nodes
     reject the pod for different causes.
     """
     # That the actor is unknown adds nothing to a cause that already says what the pod waits for.
     if lead is None or (is_declared and lead.code == "actor-unknown"):
-        second = Statement(second_cause, is_replayed=True)
-        return (cause, second) if second_cause else (cause,)
+        second = Statement(second_fact, is_replayed=True)
+        return (cause, second) if second_fact else (cause,)
     # `deepest` is the last actor in the chain of leads. A diagnosis of that actor may follow it.
     deepest = lead.deepest
     root = lead.chain[-1]

@@ -87,6 +87,8 @@ class Row(Record):
     """The numbers for a bar that is drawn with the row, if it has one."""
     without_patch: Hidden[str] = ""
     """The text for an answer that offers no patches, if `text` says what becomes of one."""
+    sorts_as: Hidden[Label | None] = None
+    """The label among whose rows it stands, if not its own, as the Cause of a Then row does."""
 
     @classmethod
     def of(cls, label: Label, sentence: Sentence) -> Self:
@@ -130,7 +132,9 @@ def assumption_row(clause: str) -> Row:
 def in_label_order(rows: Iterable[Row]) -> tuple[Row, ...]:
     """Return the rows without repetitions, in the order of their labels."""
     labels = list(Label)
-    return tuple(sorted(dict.fromkeys(rows), key=lambda row: labels.index(row.label)))
+    return tuple(
+        sorted(dict.fromkeys(rows), key=lambda row: labels.index(row.sorts_as or row.label))
+    )
 
 
 _MAX_LABELS: Final = 6

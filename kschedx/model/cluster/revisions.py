@@ -194,7 +194,7 @@ def changes_since(
     before = value_at(snapshot.original(revision), template_path)
     after = value_at(snapshot.original(workload), "spec.template")
     if before and after:
-        return _compare_fields(_flatten_template(before), _flatten_template(after))
+        return compare_templates(before, after)
     # The annotation stands in for a missing manifest. It compares only with the previous revision.
     saved = None if after else decode_annotation(workload, TEMPLATE_FACTS, TemplateFacts)
     if saved and saved.changes and revision is previous_revision(workload, snapshot):
@@ -274,9 +274,12 @@ def template_changes(before: PodTemplate, after: PodTemplate) -> tuple[TemplateF
     """
     if not before.spec.containers:
         return ()
-    return _compare_fields(
-        _flatten_template(as_document(before)), _flatten_template(as_document(after))
-    )
+    return compare_templates(as_document(before), as_document(after))
+
+
+def compare_templates(before: Any, after: Any) -> tuple[TemplateFieldChange, ...]:
+    """Compare two templates that are given as plain values."""
+    return _compare_fields(_flatten_template(before), _flatten_template(after))
 
 
 def with_template_facts(saved: Snapshot, source: Snapshot, *, with_messages: bool) -> Snapshot:

@@ -22,6 +22,7 @@ from kschedx.diagnosis.explain.forecasts.if_pods_leave import NO_WHAT_IF, Preemp
 from kschedx.diagnosis.explain.forecasts.outlook import old_pods_outlook
 from kschedx.diagnosis.explain.history.change import RecentChange
 from kschedx.diagnosis.explain.leads.lead import Lead
+from kschedx.diagnosis.explain.obstacles.obstacle import PodObstacle
 from kschedx.diagnosis.explain.outage import down_workload
 from kschedx.diagnosis.explain.rejections.also_blocked import AlsoBlocked
 from kschedx.diagnosis.explain.rejections.blockers import (
@@ -76,6 +77,8 @@ class ReportedDiagnosis(Record):
     """The names and numbers in the sentences, for programs to read. Cpu is in millicores."""
     leads: tuple[Lead, ...] = ()
     """What may be behind the diagnosis, the most decisive first. They never change its code."""
+    obstacles: tuple[PodObstacle, ...] = ()
+    """What keeps the pod from running, in order. The other fields describe the first."""
     clauses: Hidden[tuple[Statement, ...]] = ()
     """The statements of which `reason` consists; empty if `reason` is one derived fact."""
     shared_cause: Hidden[Hashable] = None
@@ -119,6 +122,7 @@ class ReportedDiagnosis(Record):
             outlook=(*outlook_texts, *old_pods_outlook(evidence)),
             facts={name: getattr(diagnosis, name) for name in diagnosis.__struct_fields__},
             leads=tuple(lead.without_facts() for lead in investigation.leads),
+            obstacles=tuple(each.reported for each in investigation.obstacles),
             clauses=investigation.headline_clauses,
             shared_cause=investigation.shared_cause,
             changes=investigation.culprit.changes if investigation.culprit else (),

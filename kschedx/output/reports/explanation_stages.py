@@ -24,7 +24,11 @@ from kschedx.diagnosis.explain.forecasts.preemption_rows import (
     priority_row,
 )
 from kschedx.diagnosis.explain.forecasts.priority_claim import outranks_running_pods
-from kschedx.diagnosis.explain.obstacles import NO_LONGER_TRIED, filter_results, obstacles_of
+from kschedx.diagnosis.explain.rejections.all_nodes import (
+    NO_LONGER_TRIED,
+    filter_results,
+    rejections_of,
+)
 from kschedx.diagnosis.explain.rejections.blockers import (
     causes_of,
     is_cordon,
@@ -136,18 +140,18 @@ def outline_of(investigation: Investigation) -> Explanation:
     )
     if not evidence.replayed:  # the snapshot lacks the nodes
         return make_outline(recorded=recorded_message(pod))
-    obstacles = obstacles_of(evidence)
-    if obstacles is None:  # no scheduler tries the pod any more, such as one that has a node
+    rejections = rejections_of(evidence)
+    if rejections is None:  # no scheduler tries the pod any more, such as one that has a node
         return make_outline(placement=evidence.placement)
     return make_outline(
         lacking_room=_room_lack(evidence) if diagnosis.needs_nodes else None,
         feasible=attempt.feasible,
         sought=attempt.nodes_to_find,
         sought_by=attempt.nodes_to_find_setting,
-        rejection=causes_of([obstacles.rejection] if obstacles.rejection is not None else []),
-        blockers=obstacles.blockers,
-        combinations=obstacles.combinations,
-        preemption=obstacles.preemption,
+        rejection=causes_of([rejections.rejection] if rejections.rejection is not None else []),
+        blockers=rejections.blockers,
+        combinations=rejections.combinations,
+        preemption=rejections.preemption,
         scale_up=evidence.scale_up,
     )
 

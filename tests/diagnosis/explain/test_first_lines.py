@@ -108,9 +108,19 @@ TAINT = {"key": "team", "value": "db", "effect": "NoSchedule"}
 @pytest.mark.parametrize(
     ("tainted", "old", "new", "words"),
     [
-        ("ab", {"tolerations": [TAINT]}, {}, "removed its toleration for team=db, among other"),
-        ("", {}, {"nodeSelector": {"disk": "ssd"}}, "added a nodeSelector for disk=ssd, among"),
-        ("b", {}, {"topologySpreadConstraints": [SPREAD]}, "added a spread constraint, among"),
+        ("ab", {"tolerations": [TAINT]}, {}, "removed its toleration for team=db. Without that"),
+        (
+            "",
+            {},
+            {"nodeSelector": {"disk": "ssd"}},
+            "added a nodeSelector for disk=ssd. Without that",
+        ),
+        (
+            "b",
+            {},
+            {"topologySpreadConstraints": [SPREAD]},
+            "added a spread constraint. Without that",
+        ),
         ("b", {}, {"topologySpreadConstraints": [SPREAD]}, "1 tainted node as an empty domain"),
     ],
 )

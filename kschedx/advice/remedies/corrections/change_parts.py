@@ -331,7 +331,10 @@ def _with_renamed_keys(parts: Sequence[ChangePart]) -> list[ChangePart]:
         siblings = [part for part in parts if part.path[:-1] == parent]
         removed = [part for part in siblings if part.new is None]
         added = [part for part in siblings if part.old is None]
-        if len(removed) == len(added) == 1 and removed[0] is not added[0]:
+        # The fields of a pod's spec have nothing to do with each other, unless one is misspelt.
+        is_in_pod_spec = parent[-len(_POD_SPEC_PATH) :] == _POD_SPEC_PATH
+        is_pair = len(removed) == len(added) == 1 and removed[0] is not added[0]
+        if is_pair and (added[0].is_unknown_field or not is_in_pod_spec):
             del part_by_path[removed[0].path]
             renamed = FieldChange(removed[0].path, removed[0].old, None)
             part_by_path[added[0].path] = replace(added[0], renamed=renamed)

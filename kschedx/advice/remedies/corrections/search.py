@@ -69,7 +69,13 @@ _Misspelling = tuple[object, ...]
 def may_be_corrected(issue: Issue) -> bool:
     """Return whether a mistake in the change can cause this kind of risk or doubt."""
     codes = _DOUBTS_ABOUT_NAMES if isinstance(issue, Doubt) else LASTING_RISKS
-    return issue.code in codes or is_about_request(issue)
+    return issue.code in codes or is_about_request(issue) or _has_several_obstacles(issue)
+
+
+def _has_several_obstacles(issue: Issue) -> bool:
+    """Return whether the issue is that new pods have several obstacles, all from their template."""
+    obstacles = issue.obstacles if isinstance(issue, Risk) else ()
+    return len(obstacles) > 1 and all(obstacle.parts for obstacle in obstacles)
 
 
 def corrections_for(
@@ -148,14 +154,16 @@ class _Search(Record):
         # If the change is a single deliberate value, the answer has named that already.
         treatments = [part.treatment for part in blame.change.parts]
         is_single_value = treatments == [Treatment.SIMULATED]
-        if only_mistakes or is_single_value or isinstance(blame.issue, Doubt):
+        is_narrow = only_mistakes and not _has_several_obstacles(blame.issue)
+        if is_narrow or is_single_value or isinstance(blame.issue, Doubt):
             suspects = [part for part in suspects if self._is_mistake(part)]
         if result.parts and all(part.is_addition for part in suspects):
             return  # the misspelling is corrected, and there is no earlier value to go back to
         parts = blame.find_parts_to_blame(suspects)
         if not parts:
             return
-        is_mistake = all(map(self._is_mistake, parts))
+        # With several obstacles, no other single fix keeps the purpose of the whole change.
+        is_mistake = all(map(self._is_mistake, parts)) or _has_several_obstacles(blame.issue)
         if not (is_mistake or result.parts) and blame.is_stuck_with_restart(parts):
             return  # any rollout would get stuck, so these parts are not to blame
 

@@ -5,6 +5,7 @@ changes replicas from 2 to 30", and the fix is to set replicas back to 2. A `Row
 line of the answer, such as Cause or Harm. A row with `is_detail` is shown only with --details.
 """
 
+import re
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
@@ -42,6 +43,8 @@ from kschedx.replay.simulate.rollout import SimulatedRollout
 
 _MAX_ROWS: Final = 2
 """How many rows or clauses of one kind are shown by default. The others are only counted."""
+_MAX_CAUSES: Final = 3
+"""How many parts of a change a card blames, and a fix names. --details has the others."""
 _RETAINED_VOLUME_HARM: Final = "no new claim gets that data, until you bind the volume to one"
 _RESULT_BY_RISK: Final = {
     RiskCode.REFUSED: "it is no longer refused",
@@ -75,7 +78,7 @@ class ReplacedPart(Record):
         if correction.path != part.path:
             return self._clause_for_other_key()
         if correction.value is None:
-            return f"leave {part.field} out of"
+            return f"leave {_added_volumes(part) or part.field} out of"
         if correction.value == part.requoted_value:
             in_or_without = "in" if isinstance(correction.value, str) else "without"
             return f"write {part.field} {in_or_without} quotes in"
@@ -115,6 +118,13 @@ class ReplacedPart(Record):
         return f"{verb} {right_key} instead of {wrong_key} in {parent} of"
 
 
+def _added_volumes(part: ChangePart) -> str:
+    """Return words such as "the volume logs" if the part adds a list of volumes; else empty."""
+    volumes = part.new if part.path[-1] == "volumes" and isinstance(part.new, list) else ()
+    names = [str(field_at(volume, ("name",))) for volume in volumes]
+    return f"the {noun_and_names('volume', names)}" if names else ""
+
+
 def blamed_part(part: ChangePart) -> BlamedPart:
     """Return the part as reports show it, with a description of what it changes."""
     message = _describe_part(part, f"{part.field} of {part.name}")
@@ -139,31 +149,30 @@ def _describe_part(part: ChangePart, field: str) -> str:
 def blame_rows(
     blamed: Sequence[BlamedPart], named: ObjectName | None, *, has_lines: bool
 ) -> Iterator[Row]:
-    """Yield a Cause row that names the first blamed part, and a detail row for each other one.
+    """Yield a Cause row for each blamed part. The same edit of several objects shares one.
 
-    `named` is the workload that the answer has named already, so that the row need not repeat it.
+    `named` is the workload that the answer has named already, so that a row need not repeat it.
     `has_lines` says whether to refer to the lines of a script, instead of to "the command".
     """
-    if not blamed:
-        return
-    first, *others = blamed
+    # A mount is blamed only because it cannot stay without its volume.
+    has_volume = any(".volumes" in part.field for part in blamed)
+    parts = [part for part in blamed if not (has_volume and ".volumeMounts" in part.field)]
+    parts_by_edit: dict[tuple[int, str], list[BlamedPart]] = {}
+    for part in parts:
+        parts_by_edit.setdefault((part.line, part.short_message), []).append(part)
+    is_named = all(part.object == named for part in blamed)
 
-    def subject(part: BlamedPart) -> str:
-        return f"line {part.line}" if has_lines else "the command"
-
-    is_same_edit_everywhere = len({(part.line, part.short_message) for part in blamed}) == 1
-    if others and is_same_edit_everywhere:
-        text = f"{subject(first)} {first.short_message} in {_objects_in_words(blamed)}"
-        detailed_parts = list(blamed)
-    else:
-        is_named = all(part.object == named for part in blamed)
-        text = f"{subject(first)} {first.short_message if is_named else first.message}"
-        if others:
-            text += f", and {format_count(len(others), 'more part')} of the change too"
-        detailed_parts = others
-    yield Row(Label.CAUSE, text, is_replayed=True)
-    for part in detailed_parts:
-        yield Row(Label.CAUSE, f"{subject(part)} {part.message}", is_detail=True, is_replayed=True)
+    for index, alike in enumerate(parts_by_edit.values()):
+        first = alike[0]
+        subject = f"line {first.line}" if has_lines else "the command"
+        what = first.short_message if is_named else first.message
+        if len(alike) > 1:
+            what = f"{first.short_message} in {_objects_in_words(alike)}"
+        yield Row(
+            Label.CAUSE, f"{subject} {what}", is_detail=index >= _MAX_CAUSES, is_replayed=True
+        )
+        for part in alike if len(alike) > 1 else ():
+            yield Row(Label.CAUSE, f"{subject} {part.message}", is_detail=True, is_replayed=True)
 
 
 def _objects_in_words(blamed: Sequence[BlamedPart]) -> str:
@@ -322,17 +331,21 @@ def _describe_replacements(replacements: Sequence[ReplacedPart]) -> str:
             objects = join_few_names(list(object_names))
             return f"write {right} instead of {wrong} in {len(replacements)} fields of {objects}"
 
-    # The inner dicts are ordered sets.
+    # A mount goes with its volume, and needs no words. The inner dicts are ordered sets.
+    has_volume = any("volumes" in each.part.path for each in replacements)
     objects_by_clause: dict[str, dict[str, None]] = {}
-    for replacement in replacements:
-        objects_by_clause.setdefault(replacement.clause, {})[str(replacement.part.name)] = None
-    clauses = [
-        f"{clause} {join_few_names(list(names))}" for clause, names in objects_by_clause.items()
-    ]
-    hidden_count = len(clauses) - _MAX_ROWS
-    if hidden_count > 0:
-        summary = f"correct {format_count(hidden_count, 'more field')} likewise"
-        clauses = [*clauses[:_MAX_ROWS], summary]
+    for each in replacements:
+        if not (has_volume and "volumeMounts" in each.part.path):
+            objects_by_clause.setdefault(each.clause, {})[str(each.part.name)] = None
+    shown = list(objects_by_clause.items())[:_MAX_CAUSES]
+    if len(shown) > 1 and len({frozenset(names) for _, names in shown}) == 1:
+        # All clauses are about the same objects, so each loses its last word, such as "in".
+        clauses = [re.sub(r" (in|of)$", "", clause) for clause, _ in shown]
+        clauses[-1] += f", in {join_few_names(list(shown[0][1]))}"
+    else:
+        clauses = [f"{clause} {join_few_names(list(names))}" for clause, names in shown]
+    if hidden_count := len(objects_by_clause) - len(shown):
+        clauses.append(f"correct {format_count(hidden_count, 'more field')} likewise")
     return ", and ".join(clauses)
 
 

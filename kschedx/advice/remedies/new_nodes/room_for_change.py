@@ -102,7 +102,12 @@ def _explain_pending_pod(tried: SimulatedEdits, owners: Sequence[Owner]) -> Evid
 
 
 def later_obstacle(goal: GoalSearch) -> Row | None:
-    """Return a row on what would stop the rollout once its first obstacle is gone, or None."""
+    """Return a row on what would stop a later pod of the rollout, or None.
+
+    The risk's own `obstacles` are those of the pod at which the rollout stops.
+    """
+    if len(goal.risk.obstacles) > 1:
+        return None
     for evidence in list(goal.obstacles.values())[1:]:
         nodes = evidence.funnel.remaining_nodes
         is_only_on_added_nodes = bool(nodes) and goal.cluster.nodes.keys().isdisjoint(nodes)

@@ -79,6 +79,7 @@ def hints_for(search: RemedySearch, investigation: Investigation) -> Hints:
     return Hints(
         edits_of_diagnosis(investigation),
         allows,
+        later_obstacles=investigation.later_rejections,
         oversized_resources=evidence.oversized_resources,
         cannot_grow=cloud_fails and not pool_fixes(evidence),
         has_other_fix=has_repair or has_pool_fix(evidence),

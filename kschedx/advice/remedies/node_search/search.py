@@ -11,14 +11,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import nullcontext
-from itertools import islice
-from typing import Final
+from itertools import chain, islice, product
+from typing import TYPE_CHECKING, Final
 
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.claims import MovePodsWithoutClaims
 from kschedx.advice.edits.corrections import CorrectNodeLabel, CorrectTaint, CorrectValue
 from kschedx.advice.edits.deletions import DeletePods, EndDeletion
-from kschedx.advice.edits.edit import Edit, Edits, apply_all, are_supported
+from kschedx.advice.edits.edit import Edit, Edits, PodEdit, apply_all, are_supported
 from kschedx.advice.edits.nodes import LabelNode, Uncordon
 from kschedx.advice.edits.placement import AddToleration
 from kschedx.advice.edits.priority import RaisePriority
@@ -27,6 +27,7 @@ from kschedx.advice.edits.workloads import ReduceReplicas, SetStrategy
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import Fixes
 from kschedx.advice.harm import forbidden_reason, is_deep_cut
+from kschedx.advice.remedies.diagnosis_steps.proposals import proposals_for
 from kschedx.advice.remedies.new_nodes.counts import find_competitors, plan_nodes
 from kschedx.advice.remedies.new_nodes.models import node_copy_edits
 from kschedx.advice.remedies.node_search.edit_sets import (
@@ -64,6 +65,9 @@ from kschedx.replay.simulate.chance import MAX_NODES_FOR_SAMPLING
 from kschedx.replay.simulate.experiment import WantedOutcome
 from kschedx.replay.simulate.placing import count_placed, quick_attempt
 
+if TYPE_CHECKING:
+    from kschedx.diagnosis.explain.investigation import Investigation
+
 _MAX_COMPLETIONS: Final = 6
 """Maximum number of further changes to try if a correction is not enough."""
 _MAX_FIXES_IF_THOROUGH: Final = 15
@@ -89,6 +93,8 @@ class Hints(Record):
     """The sets of edits that target the diagnosed cause. They are tried and listed first."""
     allows: Callable[[Edits], bool] = lambda _: True
     """The function that says whether the caller can use a set of edits."""
+    later_obstacles: Sequence[Investigation] = ()
+    """What keeps the pod from a node once the diagnosed cause is gone, and after that."""
     oversized_resources: frozenset[str] = frozenset()
     """The resources of which the pod requests more than any node that it may use could give."""
     cannot_grow: bool = False
@@ -283,7 +289,7 @@ class _PodSolver(Solver[ProposedEdits]):
         return replace(fix, repairs_cause=is_repair, stated_kind=kind)
 
     def _repair_with_second_step(self, edits: Edits) -> Fix | None:
-        """Return the first harmless fix that adds a second step to a repair, or None."""
+        """Return the first harmless fix that also removes the later obstacles, or None."""
         for completed in islice(self._completions(edits), _MAX_COMPLETIONS):
             fix = self._test_edits(completed)
             # The test drops needless edits. A second step that works alone is no repair, and its
@@ -327,17 +333,24 @@ class _PodSolver(Solver[ProposedEdits]):
         return fix if fix.outcome is not None and fix.solves_problem else None
 
     def _completions(self, edits: Edits) -> Iterator[Edits]:
-        """Yield the edits plus a second step, such as a toleration, against the next rejection."""
-        pod, cluster = apply_all(edits, self.pod, self.cluster)
-        attempt = self.scheduler.attempt(cluster.view(pod), cluster)
-        if not is_fixable(attempt):
-            return
+        """Yield the edits plus, for each later obstacle, a remedy that it would get alone."""
+        remedies = [self._remedies_for(later, edits) for later in self.hints.later_obstacles]
+        completed = ((*edits, *chain(*steps)) for steps in product(*remedies) if steps)
+        return filter(self._allows, completed)
+
+    def _remedies_for(self, obstacle: Investigation, first_step: Edits) -> list[Edits]:
+        """Return the sets of edits against one later obstacle, the most preferred first."""
+        proposals = proposals_for(obstacle)
+        own = [edits for edits in proposals.edits if all(isinstance(e, PodEdit) for e in edits)]
+        attempt, cluster = obstacle.evidence.attempt, obstacle.evidence.cluster
+        if any(edits[0].corrects_misspelling for edits in own) or not is_fixable(attempt):
+            return own  # a wrong value is corrected, and not worked around
         usable = UsableNodes.of(attempt, cluster, cannot_grow=self.hints.cannot_grow)
-        steps = self._edit_sets(attempt, cluster, usable)
-        if isinstance(edits[0], CorrectNodeLabel):
+        steps = [*own, *self._edit_sets(attempt, cluster, usable)]
+        if isinstance(first_step[0], CorrectNodeLabel):
             # The corrected label selects a kind of node that exists, so no new pool is needed.
             steps = [step for step in steps if self.kind_of(step) is not RemedyKind.NEW_POOL]
-        yield from filter(self._allows, ((*edits, *step) for step in steps))
+        return list(dict.fromkeys(steps))
 
     def _test_edits(self, edits: Edits) -> Fix | None:
         """Replay and simulate the edits. Return None if they place no pod, or break a rule.

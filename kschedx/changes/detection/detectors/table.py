@@ -39,7 +39,7 @@ from kschedx.changes.verdicts.origin import (
     NEXT_ROLLOUT,
     POSSIBLE_ROLLOUT,
 )
-from kschedx.changes.verdicts.risk import Doubt, Issue, RiskCode, RiskTopic
+from kschedx.changes.verdicts.risk import Doubt, Issue, Risk, RiskCode, RiskTopic
 from kschedx.model.cluster.references import ObjectName
 from kschedx.replay.simulate.scenario import Simulated
 
@@ -78,7 +78,12 @@ def find_issues(change: ChangeResult) -> list[Issue]:
     issues = list(namespaces.mark_namespace_deletions(issues, change))
     # `issues_of_parts` has the issues of what was simulated separately, such as Helm hooks.
     issues = list(_without_consequences([*issues, *change.issues_of_parts]))
-    return list(_without_idle_doubts(issues))
+    issues = list(_without_idle_doubts(issues))
+    if not (change.options.lists_obstacles and any(isinstance(each, Risk) for each in issues)):
+        return issues
+    from kschedx.changes.detection.obstacles import with_obstacles  # a harmless change needs none
+
+    return with_obstacles(issues, change)
 
 
 def assess_one_order(run: Simulated, options: AssessmentOptions) -> ChangeResult:
@@ -87,7 +92,7 @@ def assess_one_order(run: Simulated, options: AssessmentOptions) -> ChangeResult
     To save time, this does not look for the causes of losses, or for rollouts that may start.
     """
     options = replace(options, max_explained_losses=0, reports_existing_problems=False)
-    options = replace(options, autoscaled=(), tests_possible_rollouts=False)
+    options = replace(options, autoscaled=(), tests_possible_rollouts=False, lists_obstacles=False)
     return with_targets_and_commands(ChangeResult(options, find_issues, [run], run.effects))
 
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING
 
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import format_count, inflect, join_names
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.target import SCALED, Target
@@ -223,7 +223,7 @@ class NewPods(Record, dict=True):
     def _explain_pending(self, pending: PendingPods) -> RiskOrigin:
         from kschedx.changes.detection.new_pods.diagnosed_pod import cause_rows
         from kschedx.diagnosis.explain.investigation import investigate
-        from kschedx.diagnosis.explain.obstacles import Obstacles, obstacles_of
+        from kschedx.diagnosis.explain.rejections.all_nodes import Rejections, rejections_of
 
         target = pending.target
         first_pod = pending.first_pod
@@ -245,10 +245,12 @@ class NewPods(Record, dict=True):
 
         # The first pod stands for all, and is explained like a real Pending pod.
         investigation = investigate(with_autoscaler(first_pod.evidence, self.applied.world))
-        obstacles = obstacles_of(investigation.evidence) or Obstacles()
-        detail_rows = tuple(cause_rows(obstacles.blockers, investigation.evidence))
+        # The further obstacles are added to the risk, which knows what the change writes.
+        investigation = replace(investigation, lists_obstacles=False)
+        rejections = rejections_of(investigation.evidence) or Rejections()
+        detail_rows = tuple(cause_rows(rejections.blockers, investigation.evidence))
         blockers = tuple(
-            (blocker.subject, blocker.nodes, blocker.short_by) for blocker in obstacles.blockers
+            (blocker.subject, blocker.nodes, blocker.short_by) for blocker in rejections.blockers
         )
 
         # Of these fields, the first that the manifest has is reported.

@@ -166,7 +166,9 @@ class DeadlockCause(Record, dict=True):
         evidence = evidence_with_autoscaler(world, live)
         if self._may_lack_only_surge_room(live):
             evidence = with_rollout_deadlock(evidence, world)
-        summary = pending_summary(evidence, self._names.name_own_pod(live), world.initial.cluster)
+        # The further obstacles are added to the risk, which knows what the change writes.
+        name = self._names.name_own_pod(live)
+        summary = pending_summary(evidence, name, world.initial.cluster, lists_obstacles=False)
         # An old pod that never goes away may be holding the room.
         terminating = next((pod for pod in self.rollout.not_ready if pod.terminating), None)
         if terminating is None:

@@ -18,7 +18,7 @@ from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.outlook import Outlook, default_outlook
 from kschedx.diagnosis.explain.meant_values import MeantValue
 from kschedx.diagnosis.explain.remark import Remark
-from kschedx.diagnosis.explain.second_cause import (
+from kschedx.diagnosis.explain.repairs import (
     Repair,
     repair_by_correction,
     repair_of_claims,

@@ -18,7 +18,7 @@ from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.history.change import ChangeCode, RecentChange, Suspect
 from kschedx.diagnosis.explain.history.limits import LimitChanges
 from kschedx.diagnosis.explain.history.nodes import NodeChanges
-from kschedx.diagnosis.explain.history.period import Period
+from kschedx.diagnosis.explain.history.period import Period, shows_history
 from kschedx.diagnosis.explain.history.trials import AdmissionTrial, FitTrial, UndoTrial
 from kschedx.diagnosis.explain.history.workloads import WorkloadChanges
 from kschedx.diagnosis.explain.situation import LACKS_A_NODE
@@ -33,7 +33,6 @@ from kschedx.model.cluster.ownership import is_one_per_node, job_of_pod, pods_in
 from kschedx.model.cluster.pod_creation import CreationRefusal, SecurityRefusal
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.cluster.workload_progress import active_pods, outdated_pod_keys
-from kschedx.model.snapshot.snapshot import Snapshot
 
 MAX_CHANGES: Final = 3
 """A culprit has at most this many changes, whether undoing one is enough or all are needed."""
@@ -135,13 +134,18 @@ class Culprit(Record):
         return tuple(rows)
 
 
-def culprit_of(evidence: Evidence, displacement: Suspect | None) -> Culprit | None:
+def culprit_of(
+    evidence: Evidence, displacement: Suspect | None, blamed_in_template: str
+) -> Culprit | None:
     """Return what is to blame for a pod without a node, or for a workload with refused pods.
 
-    `displacement` is the result of `displacement_of`. Return None if no change stands out.
+    `displacement` is the result of `displacement_of`. `blamed_in_template` describes the part of
+    the template's last change that causes the obstacle, or is empty. Return None if no change
+    stands out.
     """
     culprit = None
-    if _shows_history(evidence.snapshot) and (trial := _trial_for(evidence)):
+    if shows_history(evidence) and (trial := _trial_for(evidence)):
+        trial = replace(trial, blamed_in_template=blamed_in_template)
         period = Period.of(trial.workload, evidence.cluster)
         culprit = _search_culprit(trial, period, displacement) if period else None
     if displacement is None:
@@ -149,11 +153,6 @@ def culprit_of(evidence: Evidence, displacement: Suspect | None) -> Culprit | No
     suspects = culprit.suspects if culprit else ()
     is_proven = any(suspect.change.suffices for suspect in (*suspects, displacement))
     return Culprit(suspects, _POD_FITS if is_proven else "", displacement)
-
-
-def _shows_history(snapshot: Snapshot) -> bool:
-    """Return whether the snapshot is complete and unedited enough to show past changes."""
-    return not (snapshot.lacks_history or snapshot.unknown or snapshot.has_what_if_changes)
 
 
 def _trial_for(evidence: Evidence) -> UndoTrial | None:
@@ -174,7 +173,9 @@ def _trial_for(evidence: Evidence) -> UndoTrial | None:
         return None
     if evidence.gets_new_node or not evidence.remaining_groups:
         return None  # an autoscaler will help the pod, or no node has rejected it
-    return FitTrial(evidence, workload, simulations.control_plane.scheduler_for(evidence.pod))
+    return FitTrial(
+        evidence, workload, scheduler=simulations.control_plane.scheduler_for(evidence.pod)
+    )
 
 
 def _search_culprit(
@@ -278,7 +279,7 @@ def _collect_suspects(trial: UndoTrial, workloads: WorkloadChanges) -> Iterator[
     workload = trial.workload
     period = workloads.period
     limits = LimitChanges(workload, evidence.cluster, period)
-    own_change = workloads.own_template_change(workload, evidence)
+    own_change = workloads.own_template_change(workload, evidence, trial.blamed_in_template)
     if own_change:
         yield own_change
 

@@ -9,6 +9,7 @@ from collections.abc import Iterable, Sequence
 from typing import Final, Self
 
 from kschedx.base.record import Record
+from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.job import CronJob, Job
@@ -90,6 +91,12 @@ class Period(Record):
         """
         times = (pod.metadata.creation_timestamp or "" for pod in pods)
         return any(time >= self.worked_since for time in times)
+
+
+def shows_history(evidence: Evidence) -> bool:
+    """Return whether the snapshot is complete and unedited enough to show past changes."""
+    snapshot = evidence.snapshot
+    return not (snapshot.lacks_history or snapshot.unknown or snapshot.has_what_if_changes)
 
 
 def runs_as_revisions(workload: Workload, snapshot: Snapshot) -> list[Revision]:

@@ -1,26 +1,31 @@
 """Describes the change of a pod template, such as "removed its toleration for dedicated=data".
 
 A new revision often changes many fields, and the answer to "what changed?" names only one.
-`blocking_change` picks the field that most likely keeps the pod from running, and
-`describe_changes` puts it into words.
+`describe_part` has the words for a part that is proved to be at fault. Without such a proof,
+`likeliest_change` picks a field, and `describe_changes` says that there are others.
 """
 
 import re
-from collections.abc import Sequence
-from functools import cache
+from collections.abc import Mapping, Sequence
 from typing import Final
 
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.base.record import replace
-from kschedx.base.words import join_few_names
-from kschedx.diagnosis.explain.blame import repair_with_template
+from kschedx.base.words import join_all, join_few_names
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.history.change import format_in_one_unit
 from kschedx.diagnosis.explain.leads.changes import can_cause
+from kschedx.model.api.field_paths import Path
 from kschedx.model.api.pod import Pod, PodTemplate
-from kschedx.model.api.pod_fields import POD_FIELDS, RuleKind, rule_path_pattern
+from kschedx.model.api.pod_fields import RuleKind, rule_path_pattern
+from kschedx.model.api.validation import format_path
+from kschedx.model.cluster.pod_creation import CreationRefusal, ResourceRefusal
+from kschedx.model.cluster.quotas import QuotaRefusal
 from kschedx.model.cluster.revisions import HIDDEN_VALUE, TemplateFieldChange
 from kschedx.model.cluster.template_differences import PlacementRule, placement_rules
+from kschedx.model.cluster.template_parts import TemplateChange, TemplatePart
+from kschedx.model.snapshot.admission.pod_security import TRAITS_ANNOTATION
+from kschedx.model.snapshot.admission.requirements import REQUIRES_ANNOTATION
+from kschedx.model.snapshot.admission.start_settings import START_ANNOTATION
 
 _AMOUNT_PATH: Final = lazy_compile(r"resources\.(request|limit)s\.(.+)")
 """Matches the path of a request or a limit, such as "resources.requests.cpu"."""
@@ -28,43 +33,95 @@ _LIST_ITEM_PATH: Final = lazy_compile(r"(container|initContainer|volume)s\[(.*?)
 """Matches a path within a container or a volume, such as "containers[web].image"."""
 _SINGLE_FIELD_RULES: Final = (RuleKind.RUNTIME_CLASS, RuleKind.SCHEDULER, RuleKind.PRIORITY_CLASS)
 """The placement rules that are a single field, and so are worded like any other field."""
+_NAMED_ITEMS: Final[Mapping[Path, str]] = {
+    ("volumes",): "volume",
+    ("containers",): "container",
+    ("initContainers",): "init container",
+}
+_UNREAD_CHANGES: Final = {
+    TRAITS_ANNOTATION: "changed its security settings",
+    REQUIRES_ANNOTATION: "changed which ConfigMaps and Secrets it needs",
+    START_ANNOTATION: "changed the settings with which its containers start",
+}
+"""The words for a change of fields that a snapshot file has only as an annotation."""
+_PRESENT_TENSE: Final = {"added": "adds", "changed": "changes", "removed": "removes", "set": "sets"}
 
 
-def blocking_change(
-    changes: Sequence[TemplateFieldChange], old: PodTemplate, new: PodTemplate, evidence: Evidence
+def describe_part(
+    part: TemplatePart, change: TemplateChange, refusal: CreationRefusal | None
+) -> tuple[str, str]:
+    """Return the main field of a part, and words for its change in the past tense.
+
+    The field is empty if the input lacks it. `refusal` is what the part is suspected of, or None.
+    """
+    if part.unread_annotation:
+        return "", _UNREAD_CHANGES[part.unread_annotation]
+    path = part.paths[0]
+    if item := _added_item(part, change):
+        return format_path(path[1:]), f"added the {item}"
+    side = refusal.side if isinstance(refusal, ResourceRefusal) else "requests"
+    if isinstance(refusal, QuotaRefusal) and refusal.resource.startswith("limits."):
+        side = "limits"
+    changes = change.changes_in(part)
+
+    def rank(each: TemplateFieldChange) -> tuple[bool, ...]:
+        is_rule = any(re.search(rule_path_pattern(kind), each.path) for kind in RuleKind)
+        return f".{side}." in each.path, each.path.startswith(path[1]), is_rule
+
+    main = max(changes, key=rank)
+    old = change.item_without([part]).template
+    return main.path, _describe_change(main, old, change.item.template)
+
+
+def _added_item(part: TemplatePart, change: TemplateChange) -> str:
+    """Return words such as "volume logs" if the part adds a volume or a container; else empty."""
+    *parent, item = part.paths[0][1:]
+    noun = _NAMED_ITEMS.get(tuple(parent))
+    return f"{noun} {item[1:-1]}" if noun and change.is_added(part) else ""
+
+
+def describe_undoing(part: TemplatePart, change: TemplateChange) -> str:
+    """Return an instruction that takes a part back, such as "set serviceAccountName back to a"."""
+    if item := _added_item(part, change):
+        return f"remove the {item}"
+    path = part.paths[0]
+    changes = change.changes_in(part)
+    if "resources" in path:
+        sides = [side for side in ("request", "limit") if any(side in c.path for c in changes)]
+        name = f"the {path[-1]} {join_all(sides)}"
+    else:
+        name = (
+            format_path(path[1:])
+            if path[-1].startswith("[")
+            else ".".join(path[-2:] if path[1] in ("nodeSelector", "affinity") else path[-1:])
+        )
+    earlier = {each.before for each in changes}
+    if change.is_added(part):
+        return (
+            f"remove {name}"
+            if "resources" in path or path[1] != "containers"
+            else f"remove the {name} of container {path[2][1:-1]}"
+        )
+    is_single_value = len(changes) <= len(part.paths) and len(earlier) == 1 and all(earlier)
+    if is_single_value and "[" not in changes[0].path.partition(path[-1])[2]:
+        return f"set {name} back to {earlier.pop()}"
+    return f"put back the earlier {name.removeprefix('the ')}"
+
+
+def in_present_tense(words: str) -> str:
+    """Turn the words for a change, such as "added the volume logs", into the present tense."""
+    verb, _, rest = words.partition(" ")
+    return f"{_PRESENT_TENSE[verb]} {rest}"
+
+
+def likeliest_change(
+    changes: Sequence[TemplateFieldChange], evidence: Evidence
 ) -> TemplateFieldChange:
     """Return the change that is likeliest to keep the pod from a node, or from being admitted."""
     if evidence.subject is not None:  # the evidence is about a workload whose pods are refused
         refusals = " ".join(cause.message for cause in evidence.subject.state.not_created)
         return max(changes, key=lambda change: _rank_by_refusals(change, refusals))
-
-    changed_names = {change.steps[0] for change in changes}
-    changed_fields = {field.name: field for field in POD_FIELDS if field.name in changed_names}
-    short_resource = evidence.shortage.resource if evidence.shortage else None
-
-    @cache
-    def fits_if_reverted(name: str) -> bool:
-        """Return whether the pod may get a node with the old value of this field of its spec."""
-        field = changed_fields.get(name)
-        if field is None or len(changed_fields) == 1:  # a single field is not worth a replay
-            return False
-        spec = replace(new.spec, **{field.attribute: field.value_in(old.spec)})
-        repair = repair_with_template(new, replace(new, spec=spec), evidence)
-        # `replay` returns None unless the pod would stay Pending.
-        return repair is not None and repair.replay(evidence) is None
-
-    def rank(change: TemplateFieldChange) -> tuple[bool, ...]:
-        # Such a path ends in "requests.cpu" or "limits.cpu", for example.
-        is_of_short_resource = change.path.endswith(f"s.{short_resource}")
-        is_sole_cause = fits_if_reverted(change.steps[0])
-        return (
-            is_sole_cause,
-            can_cause(change, evidence),
-            is_of_short_resource,
-            is_request_change(change),
-        )
-
-    return max(changes, key=rank)
+    return max(changes, key=lambda change: (can_cause(change, evidence), is_request_change(change)))
 
 
 def _rank_by_refusals(change: TemplateFieldChange, refusals: str) -> tuple[bool, ...]:

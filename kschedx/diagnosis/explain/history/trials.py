@@ -6,14 +6,16 @@ pod, and `AdmissionTrial` for pods that the API server refuses.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
+from typing import TYPE_CHECKING
 
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.history.change import Suspect
 from kschedx.diagnosis.explain.rejections.funnel import FunnelStage, stage_of
+from kschedx.diagnosis.explain.repairs import carry_over
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
-from kschedx.model.api.pod import Pod, PodSpec, PodTemplate
+from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.policy import LimitRange, ResourceQuota
 from kschedx.model.api.release import Release
 from kschedx.model.api.workloads.revision import Revision
@@ -29,12 +31,17 @@ from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.engine.scheduler import Scheduler
 from kschedx.replay.simulate.placing import count_placed
 
+if TYPE_CHECKING:
+    from kschedx.diagnosis.explain.obstacles.hindrance import SuspectedChange
+
 
 class UndoTrial(Record, dict=True):
     """Base class of the tests of whether a workload's problem would exist without some changes."""
 
     evidence: Evidence
     workload: Workload
+    blamed_in_template: str = ""
+    """The words for the change of the template that the obstacle is proved to come from, if any."""
 
     def passes(self, suspects: Sequence[Suspect]) -> bool:
         """Return whether the problem would be gone if these changes were undone."""
@@ -54,33 +61,47 @@ class UndoTrial(Record, dict=True):
         ).requests
         return any(amount > before.get(resource, 0) for resource, amount in now.items())
 
-    def cluster_without(self, suspects: Sequence[Suspect]) -> ClusterView:
-        """Return the cluster as it would be without these changes."""
-        cluster = self.evidence.cluster
-        added_keys: dict[type[Object], set[str]] = {}
-        earlier_objects: dict[tuple[type[Object], str], Object] = {}
-        for suspect in suspects:
-            for item in suspect.added:
-                added_keys.setdefault(type(item), set()).add(key_of(item))
-            for item in suspect.earlier:
-                identity = type(item), key_of(item)
-                other_version = earlier_objects.get(identity)
-                if isinstance(item, Node) and isinstance(other_version, Node):
-                    # Two suspects have changed this node, for example a cordon and a taint.
-                    current = cluster.nodes[item.name].node
-                    earlier_objects[identity] = _undo_both_changes(item, other_version, current)
-                else:
-                    earlier_objects[identity] = item
-        if earlier_objects:
-            cluster = cluster.with_objects(earlier_objects.values())
-        for kind, keys in added_keys.items():
-            cluster = cluster.without_objects(kind, keys)
-        return cluster
-
     def template_without(self, suspects: Sequence[Suspect]) -> PodTemplate:
         """Return the workload's pod template without these changes."""
         revision = _own_earlier_revision(suspects)
         return template_of_revision(revision) if revision else self.workload.template
+
+
+def cluster_without(
+    cluster: ClusterView, suspects: "Sequence[Suspect | SuspectedChange]"
+) -> ClusterView:
+    """Return the cluster as it would be without these changes."""
+    added_keys: dict[type[Object], set[str]] = {}
+    earlier_objects: dict[tuple[type[Object], str], Object] = {}
+    for suspect in suspects:
+        for item in suspect.added:
+            added_keys.setdefault(type(item), set()).add(key_of(item))
+        for item in suspect.earlier:
+            identity = type(item), key_of(item)
+            other_version = earlier_objects.get(identity)
+            if isinstance(item, Node) and isinstance(other_version, Node):
+                # Two suspects have changed this node, for example a cordon and a taint.
+                current = cluster.nodes[item.name].node
+                earlier_objects[identity] = _undo_both_changes(item, other_version, current)
+            else:
+                earlier_objects[identity] = item
+    if earlier_objects:
+        cluster = cluster.with_objects(earlier_objects.values())
+    for kind, keys in added_keys.items():
+        cluster = cluster.without_objects(kind, keys)
+    return cluster
+
+
+def next_pod_refusals(
+    pod: Pod, source: Object, cluster: ClusterView, server: Release
+) -> Iterator[CreationRefusal]:
+    """Yield why the API server would refuse a pod from the template of `source`."""
+    snapshot = cluster.snapshot
+    yield from creation_refusals(pod, Admission(snapshot, server), source)
+    if quotas := snapshot.in_namespace(ResourceQuota, pod.namespace).values():
+        pods = pods_in_namespace(snapshot, pod.namespace)
+        counted_pods = (cluster.view(other) for other in pods if not other.terminal)
+        yield from quota_refusals(cluster.view(pod), quotas, counted_pods)
 
 
 def _own_earlier_revision(suspects: Sequence[Suspect]) -> Revision | None:
@@ -105,7 +126,7 @@ def _undo_both_changes(first: Node, second: Node, current: Node) -> Node:
     return replace(second, metadata=metadata, spec=spec)
 
 
-class FitTrial(UndoTrial):
+class FitTrial(UndoTrial, kw_only=True):
     """Tests whether a Pending pod would get a node."""
 
     scheduler: Scheduler
@@ -115,13 +136,13 @@ class FitTrial(UndoTrial):
 
     def feasible_nodes_without(self, suspects: Sequence[Suspect]) -> Sequence[str]:
         """Return the nodes that the pod would fit without these changes."""
-        cluster = self.cluster_without(suspects)
+        cluster = cluster_without(self.evidence.cluster, suspects)
         view = cluster.view(self._earlier_pod(suspects, cluster))
         return self.scheduler.attempt(view, cluster, dry_runs=False).feasible
 
     def places_all(self, suspects: Sequence[Suspect]) -> bool:
         """Return whether all Pending pods of the workload would get nodes without these changes."""
-        cluster = self.cluster_without(suspects)
+        cluster = cluster_without(self.evidence.cluster, suspects)
         keys = (pod.key for pod in pods_of(cluster.snapshot, self.workload))
         waiting = list(filter(None, map(cluster.waiting.get, keys)))
         return count_placed(waiting, cluster, self.scheduler) == len(waiting)
@@ -135,15 +156,9 @@ class FitTrial(UndoTrial):
         has_same_limits = earlier_snapshot.all(LimitRange) is current_snapshot.all(LimitRange)
         if has_same_limits and template is self.workload.template:
             return pod
-        # Change only the fields that differ, so that the pod keeps the rest, such as its claims.
         new = next_pod_of(self.workload, Admission(current_snapshot, Release())).spec
         old = next_pod_of(self.workload, Admission(earlier_snapshot, Release()), template).spec
-        changed_fields = {
-            name: getattr(old, name)
-            for name in PodSpec.__struct_fields__
-            if getattr(old, name) != getattr(new, name)
-        }
-        return pod.with_spec(**changed_fields)
+        return carry_over(pod, new, old)
 
     @cached_property
     def _lacks_only_room(self) -> bool:
@@ -190,14 +205,8 @@ class AdmissionTrial(UndoTrial):
 
     def refusals(self, suspects: Sequence[Suspect]) -> Iterator[CreationRefusal]:
         """Yield the reasons for which the pod would still be refused without these changes."""
-        cluster = self.cluster_without(suspects)
-        namespace = self.workload.namespace
-        snapshot = cluster.snapshot
-        admission = Admission(snapshot, Release())
+        cluster = cluster_without(self.evidence.cluster, suspects)
+        admission = Admission(cluster.snapshot, Release())
         pod = next_pod_of(self.workload, admission, self.template_without(suspects))
         template_source = _own_earlier_revision(suspects) or self.workload
-        yield from creation_refusals(pod, admission, template_source)
-        namespace_pods = pods_in_namespace(snapshot, namespace)
-        counted_pods = (cluster.view(other) for other in namespace_pods if not other.terminal)
-        quotas = snapshot.in_namespace(ResourceQuota, namespace).values()
-        yield from quota_refusals(cluster.view(pod), quotas, counted_pods)
+        return next_pod_refusals(pod, template_source, cluster, Release())

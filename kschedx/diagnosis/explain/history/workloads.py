@@ -17,9 +17,9 @@ from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.history.change import ChangeCode, RecentChange, Suspect
 from kschedx.diagnosis.explain.history.period import Period, runs_as_revisions
 from kschedx.diagnosis.explain.history.template_words import (
-    blocking_change,
     describe_changes,
     is_request_change,
+    likeliest_change,
 )
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Container, Pod, PodTemplate, ResourceRequirements
@@ -140,8 +140,11 @@ class WorkloadChanges(Record):
         measure = deciding_measure(scaler, workload, snapshot)
         return f"{scaler_name(scaler)} scales it" + (f": {measure.clause}" if measure else "")
 
-    def own_template_change(self, workload: Workload, evidence: Evidence) -> Suspect | None:
-        """Return the change of the workload's template since its last working revision, or None."""
+    def own_rollout(self, workload: Workload) -> RecentChange | None:
+        """Return who has got a new template since the workload last worked, and when; else None.
+
+        The result does not say what has changed.
+        """
         snapshot = self.cluster.snapshot
         earlier = self.period.revision
         # For a Job of a CronJob, these are the Job itself and the last one that succeeded.
@@ -149,25 +152,39 @@ class WorkloadChanges(Record):
         revisions = runs or revisions_of(workload, snapshot)
         if earlier is None or earlier is revisions[0]:
             return None  # no revisions were read, or the newest one, which comes first, has worked
-        old = template_of_revision(earlier)
-        new = runs[0].template if runs else workload.template
-        changes = template_changes(old, new)
-        if self._changes_security(earlier, workload, evidence):
-            changes = changes_since(earlier, workload, snapshot)
-        # Most revisions change an image, which does not decide whether a pod fits.
-        changes = tuple(change for change in changes if not change.path.endswith(".image"))
-        if not changes:
-            return None
         # With revisions in between, any of them may have made the change.
         time = _time_of_rollout(revisions[0], earlier) if earlier is revisions[1] else None
-        main_change = blocking_change(changes, old, new, evidence)
-        what = describe_changes(main_change, changes, old, new)
-        recent = self._change(ChangeCode.TEMPLATE_CHANGED, workload, what, time)
+        recent = self._change(ChangeCode.TEMPLATE_CHANGED, workload, "", time)
         if runs and (cron_job := owner_of(workload.metadata)):
             # It is the CronJob's template that has changed.
             who = name_owner(cron_job, self.namespace)
-            recent = replace(recent, object=ObjectName(*cron_job), who=who)
-        return Suspect(recent, revision=earlier, is_own=True)
+            return replace(recent, object=ObjectName(*cron_job), who=who)
+        return recent
+
+    def own_template_change(
+        self, workload: Workload, evidence: Evidence, blamed: str
+    ) -> Suspect | None:
+        """Return the change of the workload's template since its last working revision, or None.
+
+        `blamed` describes the part of it that causes the obstacle; it is empty if that is unknown.
+        """
+        snapshot = self.cluster.snapshot
+        earlier = self.period.revision
+        recent = self.own_rollout(workload)
+        if earlier is None or recent is None:
+            return None
+        runs = runs_as_revisions(workload, snapshot)
+        old = template_of_revision(earlier)
+        new = runs[0].template if runs else workload.template
+        changes = template_changes(old, new)
+        if not blamed and self._changes_security(earlier, workload, evidence):
+            changes = changes_since(earlier, workload, snapshot)
+        # Most revisions change an image, which does not decide whether a pod fits.
+        changes = tuple(change for change in changes if not change.path.endswith(".image"))
+        if not (blamed or changes):
+            return None
+        what = blamed or describe_changes(likeliest_change(changes, evidence), changes, old, new)
+        return Suspect(replace(recent, what=what), revision=earlier, is_own=True)
 
     def _changes_security(self, earlier: Revision, workload: Workload, evidence: Evidence) -> bool:
         """Return whether the workload is refused, and has changed what Pod Security reads.

@@ -30,6 +30,7 @@ from kschedx.diagnosis.explain.diagnoses.capacity.lacks_room import (
 )
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.remark import CauseIndex, Remark, amount_fact, make_remark
+from kschedx.diagnosis.explain.repairs import Repair, repair_by_correction
 from kschedx.diagnosis.explain.resources.requests import (
     RequestOrigin,
     earlier_request,
@@ -38,7 +39,6 @@ from kschedx.diagnosis.explain.resources.requests import (
 )
 from kschedx.diagnosis.explain.resources.rows import KUBELET_RESOURCES, room_rows
 from kschedx.diagnosis.explain.resources.shortage import Shortage
-from kschedx.diagnosis.explain.second_cause import Repair, repair_by_correction
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Container, Pod, PodSpec
 from kschedx.model.api.quantity import (

@@ -25,8 +25,8 @@ from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, is_worth
 from kschedx.diagnosis.explain.leads.actors import Actor, ActorState
 from kschedx.diagnosis.explain.meant_values import MeantValue
 from kschedx.diagnosis.explain.remark import Remark, make_remark
+from kschedx.diagnosis.explain.repairs import Repair
 from kschedx.diagnosis.explain.resources.rows import KUBELET_RESOURCES, needs_row
-from kschedx.diagnosis.explain.second_cause import Repair
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.quantity import PODS, format_exact, scheduler_amount
 from kschedx.model.cluster.accounting import is_extended_resource

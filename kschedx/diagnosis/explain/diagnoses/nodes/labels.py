@@ -30,8 +30,8 @@ from kschedx.diagnosis.explain.rejections.funnel_rows import (
 )
 from kschedx.diagnosis.explain.rejections.node_rows import name_or_count_nodes
 from kschedx.diagnosis.explain.remark import Remark, make_remark
+from kschedx.diagnosis.explain.repairs import Repair, repair_by_correction
 from kschedx.diagnosis.explain.reported.recorded import quoted_reason
-from kschedx.diagnosis.explain.second_cause import Repair, repair_by_correction
 from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.meta import LabelSelector

@@ -28,7 +28,7 @@ NO_LONGER_TRIED: Final = (
 """The situations in which no scheduler tries the pod any more."""
 
 
-class Obstacles(Record):
+class Rejections(Record):
     """What keeps a pod off the nodes, and whether preemption would change that."""
 
     rejection: PluginResult | None = None
@@ -40,14 +40,14 @@ class Obstacles(Record):
     preemption: PreemptionSummary | None = None
 
 
-def obstacles_of(evidence: Evidence) -> Obstacles | None:
+def rejections_of(evidence: Evidence) -> Rejections | None:
     """Return what the scheduler finds against the pod; None if no scheduler tries it any more."""
     if evidence.situation in NO_LONGER_TRIED:
         return None
     rejection = evidence.attempt.held or evidence.attempt.prefilter
     traces, narrowing_plugins, node_names = filter_results(evidence)
     blockers, combinations = blockers_of_all_nodes(traces, narrowing_plugins, node_names)
-    return Obstacles(rejection, blockers, combinations, evidence.preemption)
+    return Rejections(rejection, blockers, combinations, evidence.preemption)
 
 
 def filter_results(

@@ -1,29 +1,27 @@
-"""Tests what would still keep a pod Pending once its first cause is repaired.
+"""Assumes that one reason why a pod is Pending is gone, and replays the scheduler.
 
 If all nodes are tainted and also too small, a toleration alone does not help, and the answer should
-say so. A `Repair` assumes that the first cause is gone, by changing the pod or some nodes. Its
-`replay` runs the model of the scheduler again, and returns the evidence for the second cause.
+say so. A `Repair` assumes that one cause is gone, by changing the pod or some nodes.
 """
 
 from collections.abc import Callable, Collection
 from typing import Final
 
 from kschedx.base.record import Record, replace
-from kschedx.base.words import inflect, join_few_names
+from kschedx.base.words import join_few_names
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.if_pods_leave import may_recover
 from kschedx.diagnosis.explain.rejections.blockers import is_cordon
 from kschedx.diagnosis.explain.rejections.funnel import FunnelStage, stage_of
-from kschedx.diagnosis.explain.rejections.funnel_rows import describe_obstacle
 from kschedx.diagnosis.explain.situation import Situation
 from kschedx.model.api.node import Node
-from kschedx.model.api.pod import Pod, Toleration
+from kschedx.model.api.pod import Pod, PodSpec, Toleration
 from kschedx.model.cluster.claims import claim_name
 from kschedx.model.cluster.new_nodes import permanent_taints
+from kschedx.model.cluster.ownership import is_one_per_node
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.taints import UNREACHABLE
 from kschedx.replay.engine.causes.placement import UntoleratedTaint
-from kschedx.replay.engine.causes.room import InsufficientResource, exceeds_node
 
 _STAYS_PENDING: Final = (Situation.PLACEMENT_EXCLUDES_ALL, Situation.TOO_SMALL, Situation.FULL_NOW)
 """The situations in which all nodes reject the repaired pod, and preemption does not help."""
@@ -38,36 +36,65 @@ class Repair(Record):
     nodes: tuple[Node, ...] = ()
     """The nodes that change, as they would be."""
 
+    def evidence_after(self, evidence: Evidence, cluster: ClusterView) -> Evidence | None:
+        """Replay the pod of `evidence` after the repair in `cluster`; None if it cannot be."""
+        if evidence.replay_in is None:
+            return None
+        pod = self.change_pod(evidence.pod)
+        after = evidence.replay_in(pod, self._repaired_cluster(evidence.pod, cluster))
+        if pod == evidence.pod and evidence.pod_exists:
+            return after
+        # `replay_in` leaves the autoscaler out, but it may add a node for a pod that has changed.
+        autoscaler = evidence.autoscaler
+        return replace(after, replay_autoscaler=evidence.replay_autoscaler, autoscaler=autoscaler)
+
     def replay(self, evidence: Evidence) -> Evidence | None:
         """Return the evidence about the pod after the repair, if the pod then stays Pending.
 
         Return None if it may then get a node, or if the scheduler cannot be replayed for it.
         """
-        if evidence.replay_in is None:
+        after = self.evidence_after(evidence, evidence.cluster)
+        if after is None or after.situation not in _STAYS_PENDING:
             return None
-        pod = self.change_pod(evidence.pod)
-        after = evidence.replay_in(pod, self._repaired_cluster(evidence))
-        if after.situation not in _STAYS_PENDING:
-            return None
-        # `replay_in` leaves the autoscaler out, but it may add a node for a pod that has changed.
-        replay_autoscaler = evidence.replay_autoscaler if pod != evidence.pod else None
-        if replay_autoscaler is None:
-            return after
-        after = replace(after, replay_autoscaler=replay_autoscaler, autoscaler=evidence.autoscaler)
-        return None if replay_autoscaler(pod).adds_node else after
+        replay_autoscaler = after.replay_autoscaler
+        return None if replay_autoscaler and replay_autoscaler(after.pod).adds_node else after
 
-    def _repaired_cluster(self, evidence: Evidence) -> ClusterView:
+    def _repaired_cluster(self, pod: Pod, cluster: ClusterView) -> ClusterView:
         """Return the cluster with the changed nodes, and the pod's waiting replicas changed too."""
-        cluster = evidence.cluster
-        if self.nodes:
-            cluster = cluster.with_objects(self.nodes)
-        owner = evidence.pod.metadata.controller
+        repaired = cluster.with_objects(self.nodes) if self.nodes else cluster
+        owner = pod.metadata.controller
         if owner is None:
-            return cluster
-        for view in evidence.cluster.waiting.values():
-            if view.pod.metadata.controller == owner and view.namespace == evidence.pod.namespace:
-                cluster = cluster.with_waiting(cluster.view(self.change_pod(view.pod)))
-        return cluster
+            return repaired
+        for view in cluster.waiting.values():
+            if view.pod.metadata.controller == owner and view.namespace == pod.namespace:
+                repaired = repaired.with_waiting(repaired.view(self.change_pod(view.pod)))
+        return repaired
+
+
+def last_stage(evidence: Evidence) -> FunnelStage:
+    """Return the latest stage of checks, such as TAINTS, at which a node rejects the pod."""
+    return max((group.stage for group in evidence.remaining_groups), default=FunnelStage.PINNED)
+
+
+def carry_over(pod: Pod, before: PodSpec, after: PodSpec) -> Pod:
+    """Return the pod with the differences between two specs that its workload may give a pod.
+
+    The pod keeps what only it has, such as the claims of a StatefulSet or the node of a DaemonSet.
+    """
+    changed = {
+        name: getattr(after, name)
+        for name in PodSpec.__struct_fields__
+        if getattr(after, name) != getattr(before, name)
+    }
+    if "volumes" in changed:
+        names = {volume.name for volume in (*before.volumes, *after.volumes)}
+        changed["volumes"] += tuple(each for each in pod.spec.volumes if each.name not in names)
+    if "tolerations" in changed:
+        known = (*before.tolerations, *after.tolerations)
+        changed["tolerations"] += tuple(each for each in pod.spec.tolerations if each not in known)
+    if is_one_per_node(pod) and pod.spec.affinity != before.affinity:
+        changed.pop("affinity", None)
+    return pod.with_spec(**changed)
 
 
 def repair_by_correction(correct: Callable[[Pod], Pod]) -> Repair:
@@ -137,22 +164,3 @@ def repair_of_claims(evidence: Evidence) -> Repair | None:
 
 def _without_volumes(pod: Pod, names: Collection[str]) -> Pod:
     return pod.with_spec(volumes=tuple(v for v in pod.spec.volumes if v.name not in names))
-
-
-def short_clause(evidence: Evidence) -> str:
-    """Return the second cause in a few words, such as "it requests too much memory".
-
-    `evidence` is about the pod after the repair. The clause ends the first sentence of the answer.
-    It is empty if the cause cannot be said in a few words.
-    """
-    groups = evidence.remaining_groups
-    causes = [cause for group in groups for cause in group.causes.values()]  # one for each node
-    if len(groups) == 1 and all(map(exceeds_node, causes)):
-        cause = causes[0]
-        if isinstance(cause, InsufficientResource) and cause.allocatable:
-            unit = evidence.unit(cause.resource)
-            return f"it requests too {'many' if unit.is_gpu else 'much'} {unit.noun}"
-    obstacle = describe_obstacle(groups, evidence)
-    first_node = next(iter(evidence.funnel.remaining_nodes), "")
-    nodes = inflect(len(causes), first_node, "the nodes")
-    return f"{nodes} also {obstacle}" if obstacle else ""

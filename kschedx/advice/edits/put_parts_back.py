@@ -1,0 +1,96 @@
+"""The edit that takes back those parts of a template's last change that keep its pods from running.
+
+The rest of the change stays, such as a new image. The parts are the culprits of the obstacles.
+"""
+
+from collections.abc import Sequence
+from typing import Any, ClassVar, Self, cast
+
+from kschedx.advice.edits.edit import PodEdit, Wording, WorkloadT
+from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.base.record import cached_property, replace
+from kschedx.diagnosis.explain.history.template_words import describe_undoing
+from kschedx.diagnosis.explain.obstacles.obstacle import PodObstacle
+from kschedx.diagnosis.explain.repairs import carry_over
+from kschedx.model.api.json_patch import Operation, diff_documents
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.revisions import HIDDEN_VALUE
+from kschedx.model.cluster.template_parts import TemplateChange, TemplatePart
+from kschedx.model.snapshot.admission.unread_fields import (
+    with_start_in_template,
+    with_unread_fields_of,
+)
+from kschedx.model.snapshot.custom_resources import value_at
+from kschedx.model.snapshot.snapshot import Snapshot
+
+
+class PutPartsBack(PodEdit, dict=True):
+    """An edit that gives parts of a pod template the values that they had before a change."""
+
+    code: ClassVar[str] = "put-fields-back"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
+    restores_template: ClassVar[bool] = True
+    prefers_unread_patch: ClassVar[bool] = True
+    change: TemplateChange
+    parts: tuple[TemplatePart, ...]
+
+    def __hash__(self) -> int:
+        return hash(self.parts)  # a template has no hash
+
+    @classmethod
+    def of(cls, obstacles: Sequence[PodObstacle], change: TemplateChange | None) -> Self | None:
+        """Return the edit that removes all of the obstacles; None if there is no such edit.
+
+        There is none if an obstacle has another culprit, or if the patch cannot be written: it may
+        need fields that the input lacks, or values that may be secret.
+        """
+        if change is None or not obstacles:
+            return None
+        if any(not each.parts or len(each.parts) < len(each.culprit) for each in obstacles):
+            return None
+        parts = tuple(part for obstacle in obstacles for part in obstacle.parts)
+        for part in parts:
+            lacks_fields = not change.has_all_fields and not part.is_read_by_scheduler
+            may_be_secret = any(
+                HIDDEN_VALUE in (each.before, each.after) and not each.path.endswith(".protocol")
+                for each in change.changes_in(part)
+            )
+            if lacks_fields or may_be_secret or part.paths[0][0] != "spec":
+                return None
+        return cls(change, parts)
+
+    @cached_property
+    def _earlier(self) -> Workload:
+        return self.change.item_without(self.parts)
+
+    @property
+    def message(self) -> str:
+        return ", and ".join(describe_undoing(part, self.change) for part in self.parts)
+
+    def describe(self, wording: Wording) -> str:
+        return f"{self.message}, in {wording.workload}"
+
+    @property
+    def proviso(self) -> str:
+        is_dropped = (part.volume and self.change.is_added(part) for part in self.parts)
+        return "if the new version can run without that volume" if any(is_dropped) else ""
+
+    def apply_to_pod(self, pod: Pod) -> Pod:
+        return carry_over(pod, self.change.item.template.spec, self._earlier.template.spec)
+
+    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
+        changed: Any = super().apply_to_workload(workload)
+        if not self.change.has_all_fields:
+            return cast("WorkloadT", changed)
+        # A simulation reads what the new pods need from annotations of their template.
+        no_cluster = Snapshot()
+        changed = with_unread_fields_of(changed, self._earlier, no_cluster)
+        return cast("WorkloadT", with_start_in_template(changed, no_cluster, is_draft=False))
+
+    def unread_patch(self, original: Any, path: str) -> tuple[Operation, ...]:
+        spec = value_at(original, path[1:].replace("/", "."))  # `path` is a JSON pointer
+        if spec is None or not self.change.has_all_fields:
+            return ()
+        earlier = replace(self.change, after={"spec": spec}).values_without(self.parts)
+        return tuple(diff_documents(spec, earlier["spec"], path))

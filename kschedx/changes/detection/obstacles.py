@@ -1,0 +1,315 @@
+"""Adds to each risk that new pods do not run what else would stop them, and what is to blame.
+
+A simulation, like a cluster, stops a pod at its first obstacle. This module sets up the loop of
+`diagnosis/explain/obstacles` in the state in which the simulation ends. The suspects are the parts
+of the workload's new template, and the other objects that the change writes or deletes.
+"""
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.words import format_count
+from kschedx.changes.detection import suspects
+from kschedx.changes.detection.failed_starts import start_topic
+from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.detection.rollout_result import AssessedRollout
+from kschedx.changes.scenarios.pending_pod import evidence_with_autoscaler, with_scale_ups
+from kschedx.changes.verdicts.origin import RiskOrigin, SuspectField
+from kschedx.changes.verdicts.risk import Issue, Risk, RiskCode, RiskTopic
+from kschedx.diagnosis.explain.diagnoses.table import diagnose
+from kschedx.diagnosis.explain.evidence import Evidence, evidence_without_autoscaler
+from kschedx.diagnosis.explain.history.template_words import describe_part, in_present_tense
+from kschedx.diagnosis.explain.obstacles.hindrance import FoundObstacle, Hindrance, SuspectedChange
+from kschedx.diagnosis.explain.obstacles.obstacle import (
+    PREEMPTS,
+    BlamedChange,
+    PodStage,
+)
+from kschedx.diagnosis.explain.obstacles.search import find_obstacles
+from kschedx.diagnosis.explain.obstacles.trial import PodTrial
+from kschedx.diagnosis.explain.obstacles.wording import (
+    culprit_rows,
+    later_obstacle_rows,
+    second_obstacle_clause,
+)
+from kschedx.diagnosis.rows.row import Label
+from kschedx.model.api.field_paths import field_at, is_list_step
+from kschedx.model.api.meta import Object
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.workloads.job import CronJob
+from kschedx.model.api.workloads.workload import PodOwner, Workload
+from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.quotas import QuotaRefusal
+from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.template_parts import TemplateChange, TemplatePart
+from kschedx.model.snapshot.admission.pod_security import template_in
+from kschedx.model.snapshot.admission.unread_fields import with_unread_fields_of
+from kschedx.model.snapshot.files.field_path import Where
+from kschedx.model.snapshot.kinds import BY_NAME
+from kschedx.replay.apiserver.write import Write
+from kschedx.replay.simulate.autoscaler import current_cluster_view
+from kschedx.replay.simulate.rollout import SimulatedRollout
+from kschedx.replay.simulate.world import World
+
+_MAX_WORKLOADS: Final = 20
+"""For how many workloads the obstacles are listed. Each takes a few replays of the scheduler."""
+_STAGE_BY_TOPIC: Final = {
+    RiskTopic.POD_REFUSED: PodStage.ADMISSION,
+    RiskTopic.NO_NODE: PodStage.SCHEDULING,
+    RiskTopic.UNUSABLE_CLAIM: PodStage.SCHEDULING,
+    RiskTopic.CANNOT_START: PodStage.START,
+    RiskTopic.UNFILLED_VALUE: PodStage.START,
+}
+"""The stage at which a risk with this topic stops the pods."""
+_SYMPTOMS: Final = {
+    PodStage.ADMISSION: "would also be refused",
+    PodStage.SCHEDULING: "would also get no node",
+    PodStage.START: "would also not start",
+}
+
+
+def with_obstacles(issues: Sequence[Issue], result: ChangeResult) -> list[Issue]:
+    """Return the issues, with the obstacles in the first risk of each stuck workload."""
+    risks_by_workload: dict[ObjectName, list[Risk]] = {}
+    for issue in issues:
+        if isinstance(issue, Risk) and issue.workload and _stops_new_pods(issue, result):
+            risks_by_workload.setdefault(issue.workload, []).append(issue)
+
+    listed = list(issues)
+    for name, risks in list(risks_by_workload.items())[:_MAX_WORKLOADS]:
+        # Manifests are tested for each stage apart, so one workload may have several risks.
+        risk = min(risks, key=lambda each: (each.order[:3], _rank_of_stage(each)))
+        obstacles = _PlannedPods(name, risk, result).obstacles()
+        if not obstacles:
+            continue
+        are_findings = result.manifest_doubts is not None
+        position = min(listed.index(each) for each in risks)
+        listed.remove(risk)
+        listed.insert(position, _listing(risk, obstacles, with_later_rows=not are_findings))
+        if are_findings:
+            reported = {_STAGE_BY_TOPIC.get(each.topic) for each in risks if each is not risk}
+            further = (
+                each
+                for each in obstacles[1:]
+                if each.stage not in reported and each.code != PREEMPTS
+            )
+            listed += (_as_risk(name, obstacle) for obstacle in further)
+    return listed
+
+
+def _stops_new_pods(risk: Risk, result: ChangeResult) -> bool:
+    if risk.code is RiskCode.REMOVED:
+        return _selects_no_node(risk, result)
+    is_of_drain = isinstance(risk.part, str) and bool(risk.part)
+    return risk.code in (RiskCode.STUCK, RiskCode.NO_RESTART) and not is_of_drain
+
+
+def _selects_no_node(risk: Risk, result: ChangeResult) -> bool:
+    """Return whether the risk is that a DaemonSet leaves all of its nodes."""
+    item = result.world.store.workloads.get(risk.effect.owner) if risk.effect else None
+    return bool(item and item.one_per_node and risk.effect and not risk.effect.wanted)
+
+
+def _rank_of_stage(risk: Risk) -> int:
+    stage = _STAGE_BY_TOPIC.get(risk.topic)
+    return -1 if stage is None else list(PodStage).index(stage)
+
+
+def _listing(risk: Risk, obstacles: Sequence[FoundObstacle], *, with_later_rows: bool) -> Risk:
+    """Return the risk with its obstacles, and with a cause and rows that name the later ones."""
+    risk = replace(risk, obstacles=tuple(each.reported for each in obstacles))
+    clause = second_obstacle_clause(obstacles)
+    if not clause:
+        return risk
+    rows = tuple(culprit_rows(obstacles[0], Label.CAUSE))
+    if with_later_rows:
+        rows += tuple(later_obstacle_rows(obstacles, Label.CAUSE))
+    return replace(
+        risk,
+        cause=", and ".join(filter(None, (risk.cause, clause))),
+        shared_cause=risk.shared_cause or risk.cause,
+        rows=(*risk.rows, *rows),
+        origin=risk.origin and risk.origin.with_rows(*rows),
+    )
+
+
+def _as_risk(name: ObjectName, obstacle: FoundObstacle) -> Risk:
+    """Return a later obstacle as a risk of its own, so that `check` points at its line."""
+    found = obstacle.found
+    topic, fields = _topic_and_fields(found)
+    origin = RiskOrigin(
+        name,
+        f"a new pod of {name} {_SYMPTOMS[obstacle.stage]}",
+        obstacle.cause,
+        tuple(replace(row, sorts_as=None) for row in culprit_rows(obstacle, Label.CAUSE)),
+        suspects=(*fields, *map(_field_of, obstacle.parts)),
+        about=obstacle.code,
+        effect=f"a new pod {_SYMPTOMS[obstacle.stage]}",
+        cause=(obstacle.code, obstacle.cause),
+    )
+    return Risk.of(RiskCode.STUCK, topic, origin)
+
+
+def _field_of(part: TemplatePart) -> SuspectField:
+    """Return the main field of a part of the pod's spec, as `check` looks for it in a manifest."""
+    _, *steps = part.paths[0]
+    return suspects.in_pod(*(Where(("name",), s[1:-1]) if is_list_step(s) else s for s in steps))
+
+
+def _topic_and_fields(found: Hindrance) -> tuple[RiskTopic, tuple[SuspectField, ...]]:
+    if found.lack is not None:
+        return start_topic(found.lack), suspects.fields_for_obstacle(found.lack)
+    if found.diagnosis is not None and found.evidence is not None:
+        return RiskTopic.NO_NODE, suspects.fields_for_diagnosis(found.diagnosis, found.evidence)
+    assert found.refusal is not None
+    is_of_quota = isinstance(found.refusal, QuotaRefusal)
+    return RiskTopic.POD_REFUSED, () if is_of_quota else suspects.fields_for_refusal(found.refusal)
+
+
+class _PlannedPods(Record, dict=True):
+    """The new pods of one workload that a change leaves without them."""
+
+    name: ObjectName
+    risk: Risk
+    result: ChangeResult
+
+    def obstacles(self) -> tuple[FoundObstacle, ...]:
+        change = self._change
+        if change is None:
+            return ()
+        world = self._world
+        stuck_pod = self._rollout.stuck_pod if self._rollout else None
+        refusal = next(self._rollout.refusals, None) if self._rollout else None
+        pending = None
+        if stuck_pod is not None and not stuck_pod.node and refusal is None:
+            pending = with_scale_ups(evidence_with_autoscaler(world, stuck_pod), world)
+        replaces_pods = change.item.one_per_node or self.risk.code is RiskCode.NO_RESTART
+        trial = PodTrial(
+            pending.cluster if pending else current_cluster_view(world),
+            self._replay,
+            change,
+            pending,
+            working=self._stored,
+            replaces_pods=replaces_pods and pending is None,
+            server=world.server,
+        )
+
+        stages = list(PodStage)
+        refusal = refusal or (self.risk.origin.refusal if self.risk.origin else None)
+        if refusal is not None:
+            first: Hindrance | None = Hindrance.of_refusal(refusal)
+        elif pending is not None:
+            first = Hindrance.of_diagnosis(diagnose(pending), pending)
+        else:
+            if self.risk.code is RiskCode.REMOVED:  # without a node, no pod is sent to be admitted
+                stages = [PodStage.SCHEDULING, PodStage.ADMISSION, PodStage.START]
+            own_stage = PodStage.START if self._rollout else _STAGE_BY_TOPIC.get(self.risk.topic)
+            candidates = [own_stage] if own_stage else stages
+            first = next((each for stage in candidates for each in trial.hindrances(stage)), None)
+        if first is None or first.code == PREEMPTS:
+            return ()
+        return find_obstacles(trial, first, stages, self._suspects)
+
+    @cached_property
+    def _rollout(self) -> SimulatedRollout | None:
+        """The stuck rollout that the risk is about; None for any other risk."""
+        facts = self.risk.origin.facts if self.risk.origin else None
+        is_assessed_apart = isinstance(facts, AssessedRollout)
+        result = facts.rollout.result if isinstance(facts, AssessedRollout) else self.result
+        if self.risk.code is not RiskCode.STUCK or not (is_assessed_apart or self.risk.part):
+            return None
+        return next((each.stuck.worst for each in result.rollouts if each.name == self.name), None)
+
+    @property
+    def _world(self) -> World:
+        return self._rollout.world if self._rollout else self.result.world
+
+    def _replay(self, pod: Pod) -> Evidence:
+        scheduler = self.result.plane.scheduler_for(pod)
+        evidence = evidence_without_autoscaler(scheduler, pod, current_cluster_view(self._world))
+        return replace(with_scale_ups(evidence, self._world), planned=True)
+
+    @cached_property
+    def _writes(self) -> list[Write]:
+        return [write for write in self.result.writes if write.name == self.name and write.new]
+
+    @cached_property
+    def _stored(self) -> Object | None:
+        """The workload before the change; None if it is new."""
+        kind = BY_NAME.get(self.name.kind)
+        key = f"{self.name.namespace}/{self.name.name}"
+        return self.result.before.get(kind.type, key) if kind else None
+
+    @cached_property
+    def _change(self) -> TemplateChange | None:
+        """The change of the workload's template; None if the object has no pod template."""
+        stored = self._stored
+        before = self.result.before
+        written = self._writes[-1] if self._writes else None
+        simulated = self._world.store.workloads.get(Owner(*self.name.parts))
+        new = written.new if written else simulated or stored
+        item = (
+            with_unread_fields_of(new.next_run(), new, before) if isinstance(new, CronJob) else new
+        )
+        if not isinstance(item, Workload):
+            return None
+        if not isinstance(stored, PodOwner):
+            return TemplateChange(item)
+        old_values = template_in(stored, before.original(stored))
+        new_values = template_in(stored, written.after) if written else None
+        return TemplateChange.of_values(item, old_values, new_values) or TemplateChange.of_objects(
+            item, stored.template, stored, before
+        )
+
+    def _suspects(self, found: Hindrance) -> Sequence[SuspectedChange]:
+        change = self._change
+        assert change is not None
+        changed_parts = []
+        for part in change.parts:
+            field, what = describe_part(part, change, found.refusal)
+            blamed = self._blame(self.name, in_present_tense(what), field, self._line_of(part))
+            changed_parts.append(SuspectedChange(blamed, part))
+        return [*changed_parts, *self._other_writes]
+
+    def _line_of(self, part: TemplatePart) -> int:
+        """Return the line of the last command that changes the part; 0 without a script."""
+        for write in reversed(self._writes):
+            old, new = (template_in(write.item, values) for values in (write.before, write.after))
+            if any(field_at(old, path) != field_at(new, path) for path in part.paths):
+                return self.result.line_of(write)
+        return self.result.line_of(self._writes[-1]) if self._writes else 0
+
+    @cached_property
+    def _other_writes(self) -> list[SuspectedChange]:
+        """The writes and deletions around the workload, those of one command and kind together."""
+        groups: dict[tuple[int, str, bool], list[Write]] = {}
+        for write in self.result.writes:
+            item = write.new or write.old
+            is_near = write.name.namespace in ("", self.name.namespace)
+            if item and is_near and not (write.is_unchanged or isinstance(item, PodOwner | Pod)):
+                key = self.result.line_of(write), write.name.kind, write.is_deletion
+                groups.setdefault(key, []).append(write)
+        return list(self._suspects_among(groups))
+
+    def _suspects_among(
+        self, groups: dict[tuple[int, str, bool], list[Write]]
+    ) -> Iterator[SuspectedChange]:
+        for (line, kind, is_deletion), writes in groups.items():
+            # In a file with many objects, each is a change of its own. Nodes are changed alike.
+            for alike in [writes] if kind == "Node" else [[write] for write in writes]:
+                first = alike[0]
+                objects = str(first.name) if len(alike) == 1 else format_count(len(alike), "node")
+                verb = "deletes" if is_deletion else "changes" if first.old else "creates"
+                yield SuspectedChange(
+                    self._blame(first.name, f"{verb} {objects}", "", line),
+                    added=tuple(write.new for write in alike if write.new and not write.old),
+                    earlier=tuple(write.old for write in alike if write.old),
+                )
+
+    def _blame(self, name: ObjectName, what: str, field: str, line: int) -> BlamedChange:
+        commands = self.result.commands
+        subject = "the command" if commands else "the manifest" if self._writes else "the upgrade"
+        if commands and commands[0].run.has_several_lines:
+            subject = f"line {line}"
+        return BlamedChange(name, field, f"{subject} {what}", line, what)
