@@ -30,13 +30,14 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.cluster.clock import Timing
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.ownership import Owner, is_one_per_node
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate import chance
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.effect import BARE_POD, Effect, combine_across_orders
 from kschedx.replay.simulate.end_state import EndState, read_outcome, with_moves
+from kschedx.replay.simulate.experiment import CertainCompletion, as_completed
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.outcome import Outcome, StuckNeighbour
 from kschedx.replay.simulate.world import World
@@ -51,6 +52,8 @@ class CommandsRun(Record, dict=True):
     runs: Sequence[SimulatedScript]
     before: InitialState
     """The cluster without the fix, and so without its new nodes."""
+    ends_early: bool = False
+    """Whether the only simulation has ended as soon as the rollout was certain to complete."""
 
     @classmethod
     def of(
@@ -84,8 +87,15 @@ class CommandsRun(Record, dict=True):
             conditions=replace(scenario.conditions, is_cut_off=stop_if_out_of_work),
             watched=frozenset(filter(None, [watched])),
         )
+        before = plane.initial_state(cluster.snapshot)
+        if watched and is_one_per_node(pod) and len(cluster.nodes) > chance.MAX_NODES_FOR_SAMPLING:
+            # This rollout would go through every node. The trial of the edits ends early too.
+            completion = CertainCompletion(watched)
+            run = replace(scenario, until=completion.check).simulate()
+            if completion.reached:
+                return cls([run], before, ends_early=True)
         runs = cast("list[SimulatedScript]", simulate_without_analysis(scenario, _victims_may_vary))
-        return cls(runs, plane.initial_state(cluster.snapshot))
+        return cls(runs, before)
 
     @property
     def is_refused(self) -> bool:
@@ -156,6 +166,8 @@ class CommandsRun(Record, dict=True):
         # Any other workload that loses pods is a bystander, even if a command names it.
         reader = replace(run.result.reader, before=self.before, subjects={owner})
         outcome = EndState(run.world, owner, self.before, reader).outcome()
+        if self.ends_early:
+            outcome = as_completed(outcome)
         others = (other for other in run.subjects if other != owner and other.kind != BARE_POD)
         neighbours = (read_outcome(run.world, other, self.before) for other in others)
         stuck = (StuckNeighbour.of(other) for other in neighbours if other.replaces_pods)

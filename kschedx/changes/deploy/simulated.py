@@ -73,6 +73,8 @@ class ScriptRun(Scenario):
     """Further steps of the simulation, which come once the script's new pods have settled."""
     watched: frozenset[Owner] = frozenset()
     """The workloads whose fate is asked about, although no command may touch them."""
+    until: Callable[[World], bool] | None = None
+    """A function that returns True if, after the last command, the rest need not be simulated."""
 
     @classmethod
     def of(
@@ -136,7 +138,8 @@ class ScriptRun(Scenario):
 
     def simulate(self, choices: Choices | None = None) -> SimulatedScript:
         # The empty Apply only records the moment at which the change begins.
-        steps = *self.earlier, Apply(()), self.step, SettleNewPods(), *self.later
+        settle = Settle(self.until) if self.until else SettleNewPods()
+        steps = *self.earlier, Apply(()), self.step, settle, *self.later
         change = Change(steps, watched=self.watched, conditions=self.conditions)
         result = run(self.control_plane, self.snapshot, change, choices)
         simulated = SimulatedScript(self, result)

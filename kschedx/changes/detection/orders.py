@@ -59,7 +59,7 @@ def simulate_orders(
 
     `detect` is the function with which the result later finds its risks and doubts.
     """
-    explored, runs = _explore(scenario, options.order)
+    explored, runs = _explore(scenario, options.order, _orders_worth_trying)
     rollouts = _analyse_rollouts(runs, options)
     drain = _analyse_drain(runs)
     runs = _deciding_runs(runs, [*filter(None, [drain]), *rollouts])
@@ -83,17 +83,19 @@ def simulate_without_analysis(
     Those ask what else could go wrong, as when another pod arrives during a rollout.
     `needs_samples` tells from the end of a run whether pseudo-random orders are worth their cost.
     """
-    _, runs = _explore(scenario, "both")
+    _, runs = _explore(scenario, "both", _orders_without_analysis)
     samples = any(needs_samples(run.world) for run in runs)
     effects, _ = _effects_over_orders(runs, samples=samples)
     worse = with_other_times(runs[0], effects)
     return [*runs, worse[0]] if worse else runs
 
 
-def _explore(scenario: Scenario, order: str) -> tuple[Exploration[Simulated], list[Simulated]]:
+def _explore(
+    scenario: Scenario, order: str, runs_after: Callable[[Simulated], int]
+) -> tuple[Exploration[Simulated], list[Simulated]]:
     """Search for an order of events that fails. Return the search and its runs, worst first."""
     share = _SHARE_OF_ORDERS * work_share_for_cluster(len(scenario.snapshot.all(Node)))
-    explored = explore(scenario.simulate, order, share=share, runs_after=_orders_worth_trying)
+    explored = explore(scenario.simulate, order, share=share, runs_after=runs_after)
     others = (run for run in explored.all_runs if run is not explored.worst)
     return explored, [explored.worst, *others]
 
@@ -135,6 +137,14 @@ def _orders_worth_trying(first: Simulated) -> int:
     # In a large cluster each order takes long, so a second one is tried only if it can matter.
     always_fails = isinstance(first, SimulatedFailure) and first.fails_in_any_order
     return 1 if always_fails or not pods_compete(first.world) else _ORDERS_IF_LARGE
+
+
+def _orders_without_analysis(first: Simulated) -> int:
+    """Like `_orders_worth_trying`, but in a large cluster a rollout is no reason for more."""
+    if not _is_in_large_cluster(first):
+        return _orders_worth_trying(first)
+    may_differ = not first.succeeds or pods_compete(first.world)
+    return min(_orders_worth_trying(first), _ORDERS_IF_LARGE) if may_differ else 1
 
 
 def _is_in_large_cluster(run: Simulated) -> bool:

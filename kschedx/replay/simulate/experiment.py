@@ -314,7 +314,7 @@ class Experiment(Record, dict=True):
         result = run(plane, self.snapshot, change, choices)
         outcome = self.outcome_in(result.world)
         if completion.reached:
-            outcome = _as_completed(outcome)
+            outcome = as_completed(outcome)
         return _SimulatedOrder(result, outcome)
 
     def _build_change(
@@ -407,7 +407,7 @@ class _QueueHeldPods(Step):
                 world.enqueue(pod_at_start)
 
 
-def _as_completed(outcome: Outcome) -> Outcome:
+def as_completed(outcome: Outcome) -> Outcome:
     """Fill in the successful end of a rollout whose simulation `CertainCompletion` cut short."""
     all_ready = Range.of(outcome.wanted)
     effects = tuple(
