@@ -7,6 +7,7 @@ from typing import NamedTuple
 from unittest import mock
 
 import pytest
+import yaml
 
 from kschedx.advice import pipeline
 from kschedx.advice.edits.manual import ManualStep
@@ -27,6 +28,7 @@ from tests import builders
 from tests.advice.cards import of_cell, of_release, why
 from tests.advice.objects import namespaced, quota
 from tests.advice.order_cases import option
+from tests.cases.clusters import cluster_file
 from tests.changes.detection.changes import CHANGES
 from tests.questions import FIXTURES, QUESTIONS, ask, shared_reading
 from tests.replay.simulate.clusters import deployment, node, pod
@@ -85,6 +87,12 @@ def rollout_that_moves_a_neighbour():
         if item["kind"] != "PodMetrics" or item["metadata"]["name"].startswith("keycloak")
     ]
     why(measured, "deploy/shop/search-api")
+
+
+def nominated_pod_without_a_rival():
+    """Pod p3 is left out: it would take the room while the nominated pod is recreated."""
+    text = cluster_file("e04-nomination-that-no-longer-fits").read_text(encoding="utf-8")
+    why([item for item in yaml.safe_load_all(text) if item["metadata"]["name"] != "p3"], "p1")
 
 
 def cut_after_failed_metrics():
@@ -172,7 +180,7 @@ CASES = {
     "waiting-is-enough": Case(
         recorded("cases/a04-the-terminating-twin-anchors-the-affinity", "--all-fixes"), "uncordon"
     ),
-    "deep-cut": Case(recorded("cases/e04-nomination-that-no-longer-fits"), "lower-request"),
+    "deep-cut": Case(nominated_pod_without_a_rival, "lower-request"),
     "destroys": Case(
         recorded("cases/e06-nominated-node-tainted"), "remove-taint+end-deletion", WARNINGS
     ),

@@ -17,7 +17,7 @@ def fixes(*parts):
 
 
 def test_a_remedy_that_was_tried_in_vain_is_no_step_of_a_fix():
-    found = fixes(
+    snapshot = cluster(
         node("n1", "11"),
         node("n2", "2"),
         node("n3", "2"),
@@ -27,13 +27,18 @@ def test_a_remedy_that_was_tried_in_vain_is_no_step_of_a_fix():
         budget("api", "api", minAvailable="50%"),
     )
 
+    report = simulate_drain(snapshot, ["n1"], choice(), DrainPlan())
+
+    found = report.fixes
     assert [fix.codes for fix in found] == [
-        ("add-node", "honor-taints-in-spread"),
         ("add-node", "allow-one-eviction"),
         ("add-node", "restart-elsewhere"),
     ]
+    # A patch of the spread rule rolls web out before the cordon, so that a pod returns to n1.
+    (failing,) = (fix for fix in report.rejected_fixes if fix.rule == "fails-as-printed")
+    assert "Honor" in failing.message
     # With one node, the restart would leave a pod Pending. With two, api needs no restart.
-    assert found[2].action.startswith("Add 2 nodes")
+    assert found[1].action.startswith("Add 2 nodes")
     assert all(fix.solves_problem and not any(fix.losses()) for fix in found)
     assert not any("default/api" in fix.action for fix in found)
 
