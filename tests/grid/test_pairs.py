@@ -169,6 +169,6 @@ def test_three_faults_around_the_workload_have_their_own_lines(tmp_path):
     assert [label for label, _ in rows] == ["Cause", "Then", "Cause", "Then", "Cause"]
     assert [text for label, text in rows if label == "Cause"] == [
         f"line 1 creates ResourceQuota {cell.space}/tight",
-        "line 2 changes 3 nodes",
+        "line 2 changes the taints of 3 nodes",
         "line 3 changes the cpu request of container main from 300m to 3000m",
     ]

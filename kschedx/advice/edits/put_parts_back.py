@@ -4,10 +4,11 @@ The rest of the change stays, such as a new image. The parts are the culprits of
 """
 
 from collections.abc import Sequence
-from typing import Any, ClassVar, Self, cast
+from typing import Any, ClassVar, Final, Self, cast
 
 from kschedx.advice.edits.edit import PodEdit, Wording, WorkloadT
 from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import cached_property, replace
 from kschedx.diagnosis.explain.history.template_words import describe_undoing
 from kschedx.diagnosis.explain.obstacles.obstacle import PodObstacle
@@ -23,6 +24,9 @@ from kschedx.model.snapshot.admission.unread_fields import (
 )
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import Snapshot
+
+_NO_SECRETS: Final = lazy_compile(r"\.protocol$|\.capabilities\.")
+"""Matches the fields whose values a comparison hides, although they are only keywords."""
 
 
 class PutPartsBack(PodEdit, dict=True):
@@ -53,7 +57,7 @@ class PutPartsBack(PodEdit, dict=True):
         for part in parts:
             lacks_fields = not change.has_all_fields and not part.is_read_by_scheduler
             may_be_secret = any(
-                HIDDEN_VALUE in (each.before, each.after) and not each.path.endswith(".protocol")
+                HIDDEN_VALUE in (each.before, each.after) and not _NO_SECRETS.search(each.path)
                 for each in change.changes_in(part)
             )
             if lacks_fields or may_be_secret or part.paths[0][0] != "spec":

@@ -25,6 +25,7 @@ from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import replace
 from kschedx.base.words import join_all
 from kschedx.diagnosis.explain.investigation import Investigation
+from kschedx.diagnosis.explain.obstacles.obstacle import PodObstacle
 from kschedx.model.api.pod import Pod, PodSpec, PodTemplate
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
@@ -92,19 +93,31 @@ def put_culprits_back(investigation: Investigation) -> PutPartsBack | None:
     A single obstacle has remedies of its own. It needs the edit only for a field that none of them
     can put back, such as a volume, and only if the workload cannot be rolled back.
     """
-    evidence = investigation.evidence
     obstacles = investigation.obstacles
+    edit = _put_back(obstacles, investigation)
+    if edit is None or len(obstacles) > 1:
+        return edit
+    is_of_volumes = all(part.volume for part in edit.parts)
+    return edit if is_of_volumes and not isinstance(edit.change.item, Rollable) else None
+
+
+def put_later_culprits_back(investigation: Investigation) -> PutPartsBack | None:
+    """Return the edit for the later obstacles, if only the first is not the template's fault."""
+    obstacles = investigation.obstacles
+    return _put_back(obstacles[1:], investigation) if obstacles and not obstacles[0].parts else None
+
+
+def _put_back(
+    obstacles: Sequence[PodObstacle], investigation: Investigation
+) -> PutPartsBack | None:
+    """Return the edit against these obstacles, unless the pods need more than it would leave."""
     if not (obstacles and obstacles[0].parts):
         return None
+    evidence = investigation.evidence
     edit = PutPartsBack.of(obstacles, investigation.obstacle_search.change)
     if edit is None:
         return None
     item = edit.change.item
-    has_own_remedy = isinstance(item, Rollable) or any(
-        part.is_read_by_scheduler or not part.volume for part in edit.parts
-    )
-    if len(obstacles) == 1 and has_own_remedy:
-        return None
     earlier = edit.change.item_without(edit.parts).template.spec
     cuts = _cuts_back_to(item.template.spec, earlier, evidence.pod, evidence.snapshot)
     is_too_low = any(

@@ -26,6 +26,7 @@ from kschedx.advice.edits.edit import (
     remedy_kind_of,
 )
 from kschedx.advice.edits.manual import ManualStep
+from kschedx.advice.edits.put_parts_back import PutPartsBack
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.edits.workloads import RaiseQuota, ReduceReplicas, SetStrategy
 from kschedx.advice.fix import Fix
@@ -34,6 +35,7 @@ from kschedx.advice.problem import is_in_rollout
 from kschedx.advice.remedies.diagnosis_steps.proposals import Proposals
 from kschedx.advice.remedies.lower_request import lower_request_without_surge
 from kschedx.advice.remedies.node_search.edit_sets import is_fixable
+from kschedx.advice.remedies.put_back import put_later_culprits_back
 from kschedx.advice.remedies.raise_quota import count_pods_needing_quota
 from kschedx.advice.remedies.second_step import (
     edited_field,
@@ -173,6 +175,8 @@ class RefusalSolver(Solver[_RefusalEdits]):
         self._other_second_steps: list[_RefusalEdits] = []
         self._ways_back: Sequence[Iterable[Edits]] = ()
         """For each way to undo the recent changes that are to blame, the sets of edits to try."""
+        self._put_back: PutPartsBack | None = None
+        """The edit that takes back the culprits of the obstacles behind the first refusal."""
         self._has_lower_request = False
         """Whether a lower request is known to work with the workload's strategy as it is."""
 
@@ -230,6 +234,8 @@ class RefusalSolver(Solver[_RefusalEdits]):
                 )
                 for changes in investigation.culprit.undo_alternatives
             ]
+        if investigation is not None:
+            self._put_back = put_later_culprits_back(investigation)
         if investigation is None and (refusals := self._refusals(())):
             investigation = self._investigate(refusals[0], self._workload)
         self._diagnosis_steps = Proposals(investigation).manual_steps if investigation else ()
@@ -503,6 +509,9 @@ class RefusalSolver(Solver[_RefusalEdits]):
         The result is empty if the lack of a node is not what stops the workload, or if no second
         step is enough.
         """
+        put_back = None if any(isinstance(edit, PodEdit) for edit in edits) else self._put_back
+        if put_back and (combined := self._combine_steps(edits, (put_back,))):
+            return combined
         outcome = self._outcome(edits)
         if not (outcome and outcome.stop and outcome.stop.code is StopCode.NO_NODE):
             return ()

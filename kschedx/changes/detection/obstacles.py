@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.base.record import Record, cached_property, replace
-from kschedx.base.words import format_count
+from kschedx.base.words import format_count, join_few_names
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.failed_starts import start_topic
 from kschedx.changes.detection.result import ChangeResult
@@ -167,6 +167,17 @@ def _topic_and_fields(found: Hindrance) -> tuple[RiskTopic, tuple[SuspectField, 
     return RiskTopic.POD_REFUSED, () if is_of_quota else suspects.fields_for_refusal(found.refusal)
 
 
+def _node_fields(write: Write) -> str:
+    """Return words such as "taints" or "label pool" for what a write changes in a node."""
+    paths = (change.path for change in write.changes if write.old and write.new)
+    names = (
+        f"label {path[2]}" if path[1:2] == ("labels",) and path[2:] else path[1]
+        for path in paths
+        if path[1:]
+    )
+    return join_few_names(list(dict.fromkeys(names)))
+
+
 class _PlannedPods(Record, dict=True):
     """The new pods of one workload that a change leaves without them."""
 
@@ -301,6 +312,8 @@ class _PlannedPods(Record, dict=True):
                 first = alike[0]
                 objects = str(first.name) if len(alike) == 1 else format_count(len(alike), "node")
                 verb = "deletes" if is_deletion else "changes" if first.old else "creates"
+                if kind == "Node" and (fields := _node_fields(first)):
+                    objects = f"the {fields} of {objects}"
                 yield SuspectedChange(
                     self._blame(first.name, f"{verb} {objects}", "", line),
                     added=tuple(write.new for write in alike if write.new and not write.old),

@@ -337,6 +337,7 @@ class Risk(Record):
             self.verdict.rank,
             list(RiskCode).index(self.code),
             not self.is_certain,
+            -len(self.obstacles[1:]),  # only the first risk gets the rows on its later obstacles
             heaviest_first,
         )
 

@@ -15,18 +15,17 @@ from typing import TYPE_CHECKING, Final, Literal
 
 from kschedx.base.record import cached_property, replace
 from kschedx.base.words import join_all
-from kschedx.diagnosis.explain.autoscaling.rows import autoscaler_rows
 from kschedx.diagnosis.explain.blame import gets_further, repair_meeting_need
+from kschedx.diagnosis.explain.common_rows import common_rows
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.foreign_rules import added_rule_rows
 from kschedx.diagnosis.explain.diagnoses.table import diagnose
 from kschedx.diagnosis.explain.evidence import Evidence, workload_evidence
 from kschedx.diagnosis.explain.forecasts.higher_priority import HelpfulPriority
-from kschedx.diagnosis.explain.forecasts.outlook import Outlook, recovery_outlook, recovery_rows
+from kschedx.diagnosis.explain.forecasts.outlook import Outlook, recovery_outlook
 from kschedx.diagnosis.explain.forecasts.preemption_rows import (
     lowest_priority_that_helps,
     may_need_priority,
-    preemption_rows,
     victim_rows,
 )
 from kschedx.diagnosis.explain.forecasts.priority_claim import (
@@ -51,14 +50,9 @@ from kschedx.diagnosis.explain.leads.comparisons import (
 from kschedx.diagnosis.explain.leads.lead import Lead, TracedDiagnosis
 from kschedx.diagnosis.explain.leads.waits import general_needs
 from kschedx.diagnosis.explain.leads.warnings import reported_faults, unready_node_leads
-from kschedx.diagnosis.explain.rejections.node_rows import node_rows
 from kschedx.diagnosis.explain.reported.preempted import Preemptions
-from kschedx.diagnosis.explain.resources.requests import request_origins
-from kschedx.diagnosis.explain.resources.rows import needs_rows
 from kschedx.diagnosis.explain.shared_cause import shared_cause_key
 from kschedx.diagnosis.explain.situation import LACKS_A_NODE, Situation
-from kschedx.diagnosis.rows.naming import Naming
-from kschedx.diagnosis.rows.outcomes import what_stops_the_rest
 from kschedx.diagnosis.rows.row import Label, Row, fit_rows_to_card
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Scalable, Workload
@@ -69,7 +63,6 @@ from kschedx.model.cluster.ownership import is_one_per_node
 from kschedx.model.cluster.statements import Statement
 from kschedx.model.cluster.surroundings import related_objects
 from kschedx.model.snapshot.snapshot import key_of
-from kschedx.replay.engine.causes.room import InsufficientResource
 
 if TYPE_CHECKING:
     from kschedx.diagnosis.explain.history.culprit import Culprit
@@ -553,42 +546,6 @@ def _investigate_actor(
         diagnosis.is_fault or investigation.decisive_lead or is_scaled_to_zero or is_stuck_pod
     )
     return ActorFindings(lead, investigation, bool(is_explained))
-
-
-def common_rows(evidence: Evidence) -> Iterator[Row]:
-    """Yield the rows that any pod without a node gets, whatever its diagnosis is.
-
-    They are about raised requests, the pod's nodes, the autoscaler and preemption.
-    """
-    if evidence.replayed and evidence.placement is None:
-        yield from needs_rows(_raised_resources(evidence), evidence)
-        yield from node_rows(evidence)
-        yield from autoscaler_rows(evidence)
-        yield from preemption_rows(evidence)
-        yield from _rows_after_waiting(evidence)
-        yield from recovery_rows(evidence)
-
-
-def _rows_after_waiting(evidence: Evidence) -> Iterator[Row]:
-    """Yield what stops the workload next, if all its waiting pods get a node by themselves."""
-    outcome = evidence.waiting_outcome
-    if outcome is None or outcome.not_checked:
-        return
-    # These are the numbers of the pods that wait now, and of those that get a node.
-    if not outcome.waiting or outcome.placed != outcome.waiting:
-        return
-    naming = Naming(evidence.cluster, evidence.pod.namespace)
-    if next_obstacle := what_stops_the_rest(outcome.best, naming):
-        yield Row(Label.THEN, next_obstacle, is_replayed=True)
-
-
-def _raised_resources(evidence: Evidence) -> list[str]:
-    """Return the lacking resources of which the pod requests more than its template says."""
-    causes = (group.cause for group in evidence.remaining_groups)
-    lacking = sorted(
-        {cause.resource for cause in causes if isinstance(cause, InsufficientResource)}
-    )
-    return [name for name in lacking if request_origins(evidence.pod, name, evidence.snapshot)]
 
 
 def headline(

@@ -176,7 +176,10 @@ class _Search(Record):
             yield from self._put_back(result, parts)
             return
         holds_up_other = self._blocks_other_command(parts)
-        if holds_up_other or self._may_be_left_out(parts):
+        # No other remedy may be enough for several obstacles, each with a culprit in the change.
+        obstacles = blame.issue.obstacles if isinstance(blame.issue, Risk) else ()
+        are_all_blamed = len(obstacles) > 1 and all(each.culprit for each in obstacles)
+        if holds_up_other or are_all_blamed or self._may_be_left_out(parts):
             take_back = partial(self._test_leaving_out, parts)
             yield replace(result, take_back=take_back, blocks_other_command=holds_up_other)
 

@@ -17,14 +17,16 @@ from kschedx.diagnosis.explain.history.change import (
     format_in_one_unit,
 )
 from kschedx.diagnosis.explain.history.period import Period
-from kschedx.model.api.core import Namespace
-from kschedx.model.api.meta import Object
+from kschedx.model.api.core import Namespace, ServiceAccount
+from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.policy import LimitRange, LimitRangeItem, LimitRangeSpec, ResourceQuota
 from kschedx.model.api.quantity import to_nano
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.history.limits import is_unchanged_since_creation, last_change_of
+from kschedx.model.cluster.named_objects import KINDS_BY_REFUSAL_CODE, names_by_refusal_code
 from kschedx.model.cluster.names import object_name
 from kschedx.model.cluster.ownership import pods_of
+from kschedx.model.cluster.pod_creation import CreationRefusal
 from kschedx.model.cluster.quotas import counted_resource
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.views import ClusterView
@@ -54,6 +56,23 @@ class LimitChanges(Record):
                 yield from self._quota_suspects(item)
             elif isinstance(item, LimitRange):
                 yield from self._limit_range_suspects(item)
+
+    def deleted_object(self, refusal: CreationRefusal) -> Iterator[Suspect]:
+        """Yield the deletion of the ServiceAccount or class that a refusal misses.
+
+        Nothing records a deletion. But the object existed if the last working revision names it.
+        """
+        kind = KINDS_BY_REFUSAL_CODE.get(refusal.code)
+        revision = self.period.revision
+        if kind is None or revision is None:
+            return
+        used = names_by_refusal_code(revision.template.spec, revision, self.cluster.snapshot)
+        if used.get(refusal.code) == refusal.name:
+            namespace = self.workload.namespace if kind is ServiceAccount else ""
+            item = kind(metadata=ObjectMeta(name=refusal.name, namespace=namespace))
+            what = "was deleted since the workload last worked"
+            change = self._undated_change(ChangeCode.LIMIT_CHANGED, item, what)
+            yield Suspect(change, earlier=(item,))
 
     def _undated_change(self, code: ChangeCode, item: Object, what: str) -> RecentChange:
         who = object_name(item, self.workload.namespace)

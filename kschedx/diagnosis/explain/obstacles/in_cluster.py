@@ -147,6 +147,7 @@ class ObstacleSearch(Record, dict=True):
         if found.refusal is not None:
             limits = LimitChanges(self._workload, self.evidence.cluster, self._period)
             yield from limits.suspects()
+            yield from limits.deleted_object(found.refusal)
             # A part of the template that is to blame comes first. Without one, the level is new.
             if isinstance(found.refusal, SecurityRefusal):
                 yield from limits.stricter_security()

@@ -19,7 +19,7 @@ _MAX_SUSPECTS: Final = 24
 _ONCE_PASSED: Final = {
     PodStage.ADMISSION: "even if it is admitted",
     PodStage.SCHEDULING: "even with a node",
-    PodStage.START: "even then",
+    PodStage.START: "apart from that",
 }
 """The words for the assumption that the pod has got through a stage."""
 Suspects = Callable[[Hindrance], Sequence[SuspectedChange]]
@@ -62,7 +62,7 @@ def find_obstacles(
             condition = repair.condition
         else:
             assumed_gone.add(found.key)
-            condition = "even then"
+            condition = "apart from that"
 
         stage = found.stage
         remaining = (h for each in stages[stages.index(stage) :] for h in trial.hindrances(each))
