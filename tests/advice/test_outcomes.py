@@ -241,7 +241,7 @@ def test_victims_that_depend_on_ties_are_ranges(why):
     ranges = {each["workload"]["name"]: (each["fewest"], each["most"]) for each in harm["losses"]}
     assert ranges == {"cart": (0, 2), "mail": (0, 2)}
     assert (harm["fewest"], harm["most"]) == (2, 3)  # a busy scheduler may preempt twice
-    assert "up to 2 of the 2 pods of Deployment mail" in screen.rows["Preemption"]
+    assert "may evict both pods of Deployment mail" in screen.rows["Preemption"]
     assert "timing" in screen.rows["Preemption"]
 
 

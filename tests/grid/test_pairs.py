@@ -144,10 +144,10 @@ def test_check_points_at_the_line_of_each_fault(name, tmp_path):
     numbers = re.findall(rf"line=(\d+),title=[^:]*/{subject}::", annotations)
     lines = [cell.manifest.splitlines()[int(number) - 1] for number in numbers]
     assert len(set(numbers)) == 2
-    # A removed toleration has no line, and Pod Security names the kind of the volume.
+    # A removed toleration has no line, and the volume of a hostPath is the only one.
     words = FIELDS | {
         "lost-toleration": "",
-        "pod-security": "hostPath|logs",
+        "pod-security": "volumes",
         "selector-typo": "pool",
     }
     for fault in faults_of(name):
@@ -172,3 +172,17 @@ def test_three_faults_around_the_workload_have_their_own_lines(tmp_path):
         "line 2 changes the taints of 3 nodes",
         "line 3 changes the cpu request of container main from 300m to 3000m",
     ]
+
+
+def test_a_fix_for_the_first_obstacle_alone_does_not_promise_a_restart(tmp_path):
+    cell = cell_named("priority-typo+more-cpu.deployment")
+    script = (
+        f"kubectl create quota tight --hard=pods=1 -n {cell.space}\n"
+        "kubectl taint nodes -l pool=apps maintenance=yes:NoSchedule\n"
+    )
+
+    _, fixes = head_and_fixes(cell._replace(script=script).tried(tmp_path, "--details"))
+
+    [raises_quota] = (fix for fix in fixes if re.match(r"(Or r|R)aise pods", fix))
+    assert "this alone is not enough: a new pod would stay Pending" in raises_quota
+    assert "could replace its pods" not in raises_quota

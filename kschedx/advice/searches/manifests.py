@@ -23,7 +23,7 @@ from kschedx.changes.detection.manifests import assess_manifests
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, SuspectField
-from kschedx.changes.verdicts.risk import Issue, Risk, RiskTopic
+from kschedx.changes.verdicts.risk import Issue, RiskTopic
 from kschedx.model.api.field_paths import resolve_path_keys
 
 _MAX_TRIALS: Final = 8
@@ -122,7 +122,8 @@ def _blame_corrected_field(
             key=lambda part: (part.name != origin.object, not at_fault.has_part(part)),
         )
         # Each of several obstacles points at its own culprit already.
-        is_one_of_several = isinstance(issue, Risk) and len(issue.obstacles) > 1
+        risks = (risk for risk in result.assessment.risks if risk.workload == origin.object)
+        is_one_of_several = any(len(risk.obstacles) > 1 for risk in risks)
         if (
             part.path
             and part.new is not None

@@ -144,7 +144,7 @@ def for_all_workloads(
 
     rows = (
         result_row(f"{prefix}{describe_scheduled_pods(outcome)}"),
-        *(dip.row for dip in fix.trial.price.dips),
+        *(dip.row for dip in fix.trial.price.dips if dip.has_row),
         *(Row(Label.HARM, text) for text in fix.trial.price.drawbacks),
         *eviction_rows(outcome, Wording(cluster, "", pods[0])),
     )

@@ -46,6 +46,9 @@ _RESULT_TEMPLATES: Final = {
 def result_rows(tried: SimulatedEdits) -> Iterator[Row]:
     """Yield the rows that say that the risk is gone, and what becomes of the other workloads."""
     goal = tried.goal
+    if next_pod := tried.failing_next_pod:  # the fix removes only the first of its obstacles
+        yield result_row(f"this alone is not enough: {next_pod.why().reason}")
+        return
     text = _describe_result(tried)
     keys_of_others = {
         risk.key
@@ -101,6 +104,8 @@ def with_harm_by_workload(fix: Fix, tried: SimulatedEdits, wording: Wording) -> 
         elif risk.code is RiskCode.PREEMPTION and dip.lowest <= risk.effect.lowest.min:
             dips.append(dip)
             added.remove(risk)
+        else:
+            dips.append(replace(dip, has_row=False))
     return fix.with_price(dips=tuple(dips)).with_rows(*_risk_rows(added, tried))
 
 

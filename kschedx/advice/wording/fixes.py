@@ -231,7 +231,7 @@ def _unsimulated_rows(fix: Fix, wording: Wording) -> Iterator[Row]:
 
 def _restart_rows(fix: Fix, restart: RestartPrice) -> Iterator[Row]:
     """Yield the fix's temporary drops in Ready pods, or else that it starts a rollout."""
-    yield from (dip.row for dip in fix.trial.price.dips)
+    yield from (dip.row for dip in fix.trial.price.dips if dip.has_row)
     is_restart_itself = any(isinstance(edit, RestartElsewhere) for edit in fix.edits)
     if restart.starts_rollout and not (fix.trial.price.dips or is_restart_itself):
         yield Row(Label.HARM, "starts a rollout, which replaces its running pods")

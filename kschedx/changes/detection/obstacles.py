@@ -130,20 +130,33 @@ def _listing(risk: Risk, obstacles: Sequence[FoundObstacle], *, with_later_rows:
         cause=", and ".join(filter(None, (risk.cause, clause))),
         shared_cause=risk.shared_cause or risk.cause,
         rows=(*risk.rows, *rows),
-        origin=risk.origin and risk.origin.with_rows(*rows),
+        origin=risk.origin and _pointing_at_first(risk.origin, obstacles).with_rows(*rows),
     )
+
+
+def _pointing_at_first(origin: RiskOrigin, obstacles: Sequence[FoundObstacle]) -> RiskOrigin:
+    """Return the origin with the first obstacle's culprit as its suspect, and no later one's."""
+    first, *later = obstacles
+    of_later = [field for each in later if each.code != PREEMPTS for field in _fields_of(each)]
+    others = (field for field in origin.suspects if field not in of_later)
+    return replace(origin, suspects=(*map(_field_of, first.parts), *others))
+
+
+def _fields_of(obstacle: FoundObstacle) -> tuple[SuspectField, ...]:
+    """Return the fields of a manifest that may be at fault for an obstacle."""
+    _, fields = _topic_and_fields(obstacle.found)
+    return *fields, *map(_field_of, obstacle.parts)
 
 
 def _as_risk(name: ObjectName, obstacle: FoundObstacle) -> Risk:
     """Return a later obstacle as a risk of its own, so that `check` points at its line."""
-    found = obstacle.found
-    topic, fields = _topic_and_fields(found)
+    topic, _ = _topic_and_fields(obstacle.found)
     origin = RiskOrigin(
         name,
         f"a new pod of {name} {_SYMPTOMS[obstacle.stage]}",
         obstacle.cause,
         tuple(replace(row, sorts_as=None) for row in culprit_rows(obstacle, Label.CAUSE)),
-        suspects=(*fields, *map(_field_of, obstacle.parts)),
+        suspects=_fields_of(obstacle),
         about=obstacle.code,
         effect=f"a new pod {_SYMPTOMS[obstacle.stage]}",
         cause=(obstacle.code, obstacle.cause),

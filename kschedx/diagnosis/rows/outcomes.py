@@ -99,6 +99,8 @@ class Dip(Record):
     in_rollout: Hidden[bool] = False
     is_certain: Hidden[bool] = True
     """Whether the number drops in every simulated order of events."""
+    has_row: Hidden[bool] = True
+    """False if the row on a worse loss of the same workload stands for this one too."""
 
     @classmethod
     def of(cls, outcome: Outcome, naming: Naming, baseline: Outcome | None = None) -> Self | None:

@@ -86,7 +86,9 @@ def test_options_go_to_every_kubectl_and_into_no_argument() -> None:
 BUILDERS = ("kubectl", "helm", "delete_command", "replace_command", "copy_command", "checks.get")
 NOT_FOR_BUILDERS = {
     "checks.py": {"-u"},
-    "flags.py": {"--applyset", "--as", "--cluster", "--kuberc", "--server", "--token", "--user"},
+    "flags.py": {"--applyset", "--as", "--cluster", "--kuberc", "--server", "--token", "--user"}
+    | {"--add-nodes", "--all-fixes", "--complete", "--details", "--fail-on", "--fix"}
+    | {"--no-fixes", "--with", "--without"},
     "helm_values.py": {"--reset-then-reuse-values"},
     "new_pools.py": {"--enable-autoscaling", "--enable-cluster-autoscaler"},
     "printed_commands.py": {"-A", "--context", "--filename", "--kubeconfig"},

@@ -338,7 +338,8 @@ def _describe_replacements(replacements: Sequence[ReplacedPart]) -> str:
         if not (has_volume and "volumeMounts" in each.part.path):
             objects_by_clause.setdefault(each.clause, {})[str(each.part.name)] = None
     shown = list(objects_by_clause.items())[:_MAX_CAUSES]
-    if len(shown) > 1 and len({frozenset(names) for _, names in shown}) == 1:
+    are_fields = all(each.part.path for each in replacements)
+    if are_fields and len(shown) > 1 and len({frozenset(names) for _, names in shown}) == 1:
         # All clauses are about the same objects, so each loses its last word, such as "in".
         clauses = [re.sub(r" (in|of)$", "", clause) for clause, _ in shown]
         clauses[-1] += f", in {join_few_names(list(shown[0][1]))}"
