@@ -92,9 +92,9 @@ def _helps_only_some(candidate: Fix, problem: Problem, others: Sequence[Fix]) ->
             is_kind_as_good = other.remedy_kind <= candidate.remedy_kind  # lower is preferred
             if is_kind_as_good and not (other.trial.still_at_risk or any(other.losses())):
                 return True
-    # Advice that is not simulated is about the first obstacle alone.
-    is_for_first_obstacle = problem.has_several_obstacles and not candidate.is_simulated
-    is_partial = candidate.is_partial or (is_for_first_obstacle and not candidate.solves_problem)
+    # With several obstacles, what is not proved to remove them all is about the first alone.
+    is_for_first_obstacle = problem.has_several_obstacles and not candidate.solves_problem
+    is_partial = candidate.is_partial or is_for_first_obstacle
     return is_partial and not is_asked_for and any(working)
 
 

@@ -73,10 +73,17 @@ def result_rows(tried: SimulatedEdits) -> Iterator[Row]:
         )
 
 
+def _own_effect(tried: SimulatedEdits) -> Effect:
+    """Return what happens to the workload at risk, in all orders of events that were simulated."""
+    owner = tried.goal.owner
+    in_all_orders = (each for each in tried.effects_in_all_orders or () if each.owner == owner)
+    return next(in_all_orders, None) or tried.run.result.reader.effect(owner)
+
+
 def _describe_result(tried: SimulatedEdits) -> str:
     """Return what the fix does for the workload at risk, such as "web keeps 2 Ready pods"."""
     goal = tried.goal
-    effect = tried.run.result.reader.effect(goal.owner)
+    effect = _own_effect(tried)
     # New limits only stop the autoscaler from undoing the user's scaling. They save no pod.
     changes_scaler = isinstance(tried.proposed.edits[0], SetScalerLimits)
     template = _RESULT_TEMPLATES[RiskCode.UNDONE if changes_scaler else goal.risk.code]
@@ -105,7 +112,8 @@ def with_harm_by_workload(fix: Fix, tried: SimulatedEdits, wording: Wording) -> 
             dips.append(dip)
             added.remove(risk)
         else:
-            dips.append(replace(dip, has_row=False))
+            lowest = min(dip.lowest, risk.effect.lowest.min)
+            dips.append(replace(dip, lowest=lowest, has_row=False))
     return fix.with_price(dips=tuple(dips)).with_rows(*_risk_rows(added, tried))
 
 

@@ -32,6 +32,7 @@ from kschedx.advice.remedies.corrections.wording import (
     blamed_part,
     keep_volumes,
 )
+from kschedx.advice.trial import Proof
 from kschedx.base.record import Record, field, replace
 from kschedx.base.work import Allowance, SearchKind, Units, charge_ahead
 from kschedx.changes.deploy.treatments import Treatment
@@ -207,7 +208,9 @@ class _Search(Record):
         """Return the fix that gives up deliberate parts of the change; empty if that fails."""
         with Allowance(SearchKind.BLAME):
             if tested := self._tested(self._earlier_values(parts), TakeBack):
-                return [tested.candidate]
+                # Without a rollout, it has no outcome that shows that the risk is gone.
+                fix = tested.candidate
+                return [fix if fix.outcome else fix.with_trial(proof=Proof.SOLVES)]
         return []
 
     def _put_back(
