@@ -44,7 +44,8 @@ def test_no_orders_are_sampled_for_a_partial_fix_beside_a_complete_one(tmp_path)
         screen = Screen.of(ask("why", "pending-1", "-f", str(tmp_path / "cluster.json")).out)
 
     assert [fix.action.split()[0] for fix in screen.fixes] == ["Add"]
-    assert "evicts up to 8 pods" in screen.rows["Preemption"]
+    assert all(f"team-{n}/svc-{n}" in screen.rows["Preemption"] for n in (0, 3, 4, 6, 8))
+    assert "up to 8 pods in all" in screen.rows["Preemption"]
     assert sampled.call_count == 0
 
 

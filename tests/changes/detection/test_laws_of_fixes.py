@@ -217,5 +217,6 @@ def test_a_rollout_that_preempts_its_own_pods_stops_one_first(tmp_path):
 
     assert "(maxSurge 0, maxUnavailable 1)" in fixes[0]["action"]
     assert fixes[0]["dips"][0]["lowest"] == fixes[0]["effects"][0]["lowest"]["min"]
+    assert f"keeps {fixes[0]['dips'][0]['lowest']} Ready pod" in fixes[0]["result"]
     (other,) = (fix for fix in fixes if "does not preempt" in fix["action"])
     assert "- priorityClassName: high" in other["diffs"][0]["lines"]
