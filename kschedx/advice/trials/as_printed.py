@@ -155,7 +155,22 @@ class CommandsRun(Record, dict=True):
         if was_stored and owner not in world.store.workloads:
             return None
         outcomes = [self._outcome_of_run(run, owner, edits) for run in self.runs]
-        return chance.VictimSearch(outcomes, world).outcome(self.before)
+        search = chance.VictimSearch(outcomes, world)
+        while self._lacks_samples and not (search.is_settled or search.must_stop()):
+            sample = self.runs[0].scenario.simulate(search.next_order())
+            search.add(self._outcome_of_run(sample, owner, edits), sample.world)
+        return search.outcome(self.before)
+
+    @cached_property
+    def _lacks_samples(self) -> bool:
+        """Whether chance decides about victims, but none of the runs is a sample of it.
+
+        `try` takes no samples for the preemptions of a pod that waits already, which it does not
+        blame on the commands. The Harm of a fix names those victims too.
+        """
+        worlds = [run.world for run in self.runs]
+        is_sampled = any(world.choices.by_chance for world in worlds)
+        return not is_sampled and any(map(_victims_may_vary, worlds))
 
     def gets_node(self, key: str) -> bool:
         """Return whether the pod "namespace/name" has a node in the end, in the worst order."""
@@ -168,6 +183,7 @@ class CommandsRun(Record, dict=True):
         outcome = EndState(run.world, owner, self.before, reader).outcome()
         if self.ends_early:
             outcome = as_completed(outcome)
+        outcome = _without_own_pending_victims(outcome)
         others = (other for other in run.subjects if other != owner and other.kind != BARE_POD)
         neighbours = (read_outcome(run.world, other, self.before) for other in others)
         stuck = (StuckNeighbour.of(other) for other in neighbours if other.replaces_pods)
@@ -181,6 +197,12 @@ class CommandsRun(Record, dict=True):
             outcome, effects=tuple(effects), stuck_neighbours=tuple(filter(None, stuck))
         )
         return with_moves(outcome, moved_pods(edits), self.before, held_pods(edits))
+
+
+def _without_own_pending_victims(outcome: Outcome) -> Outcome:
+    """Leave out the workload's Pending pods that get a node just before new ones preempt them."""
+    kept = (lost for lost in outcome.evictions if lost.nodes or lost.workload != outcome.workload)
+    return replace(outcome, evictions=tuple(kept))
 
 
 def _victims_may_vary(world: World) -> bool:

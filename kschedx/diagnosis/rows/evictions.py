@@ -224,7 +224,7 @@ def _describe_chance(harm: Harm, outcome: Outcome, naming: Naming) -> Iterator[s
     if outcome.has_range and harm.may_hit_any:
         others = "any pod of lower priority"
     # The line on the remaining workloads has no numbers, so the others do not add up to the total.
-    hides_total = len(harm.losses) > _MAX_LINES and outcome.has_range
+    hides_total = len(harm.losses) > _MAX_LINES and harm.fewest < harm.most
     if hides_total or sum(loss.most for loss in harm.losses) > harm.most:
         text = f"timing decides which: {_format_victim_count(harm)} in all"
         yield f"{text}, and it may pick {others} instead" if others else text
