@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, cast
 from kschedx.advice.commands.edit_steps import pods_to_recreate
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.deletions import RecreatePods
-from kschedx.advice.edits.edit import Edits, PodEdit, apply_all, apply_to_workload
+from kschedx.advice.edits.edit import Edits, PodEdit, Step, apply_all, apply_to_workload
 from kschedx.advice.edits.moves import held_pods, moved_pods
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.edits.rollback import UndoRollout
@@ -204,6 +204,20 @@ class OutcomeSimulator:
         tested = fix.with_outcome(outcome)
         # A remedy may have had a doubt that no simulation shows.
         return tested if fix.trial.proof is Proof.of(of_edits) else tested.in_doubt()
+
+    def of_steps(self, steps: Sequence[Step], edits: Edits, pod: Pod) -> Outcome | None:
+        """Return how far the pod's workload gets with the steps' commands; None if that is unknown.
+
+        This is for `edits` of fields that `Pod` lacks, which only their commands can show.
+        """
+        from kschedx.advice.trials.as_printed import CommandsRun
+
+        owner = self._waiting.experiment(pod).owner
+        with Allowance(SearchKind.COMMANDS_OF_FIX):
+            run = CommandsRun.of(steps, pod, self.cluster, self.control_plane, owner)
+            if run and run.is_conclusive:
+                return run.outcome(owner, edits)
+        return None
 
     def _outcome_of_commands(
         self, run: "CommandsRun", edits: Edits, pod: Pod, of_edits: Outcome

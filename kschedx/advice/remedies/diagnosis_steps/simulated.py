@@ -9,7 +9,8 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.advice.delivery import Delivery
-from kschedx.advice.edits.edit import are_supported
+from kschedx.advice.edits.corrections import CorrectValue
+from kschedx.advice.edits.edit import Edits, are_supported
 from kschedx.advice.edits.rollback import UndoRollout
 from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.diagnosis_steps.proposals import proposals_for
@@ -36,7 +37,15 @@ def simulated_step(fix: Fix, pod: Pod, outcomes: OutcomeSimulator) -> Fix:
     if not (step and step.edits and are_supported(step.edits, snapshot)) or snapshot.unknown:
         return fix
     outcome = outcomes.of(step.edits, pod)
+    if outcome and outcome.stop and _corrects_unread_field(step.edits, pod):
+        steps = [edit.step(pod, outcomes.cluster) for edit in step.edits]
+        outcome = outcomes.of_steps(steps, step.edits, pod) or outcome
     return fix if outcome is None else _as_edits(fix).with_outcome(outcome)
+
+
+def _corrects_unread_field(edits: Edits, pod: Pod) -> bool:
+    """Return whether a wrong value is in a field that `Pod` lacks, so that no edit can reach it."""
+    return any(isinstance(edit, CorrectValue) and edit.apply_to_pod(pod) == pod for edit in edits)
 
 
 def _as_edits(fix: Fix) -> Fix:
