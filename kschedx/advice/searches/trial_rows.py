@@ -111,10 +111,19 @@ def with_harm_by_workload(fix: Fix, tried: SimulatedEdits, wording: Wording) -> 
         elif risk.code is RiskCode.PREEMPTION and dip.lowest <= risk.effect.lowest.min:
             dips.append(dip)
             added.remove(risk)
+        elif risk.code is RiskCode.PREEMPTION and _drops_beyond_evictions(risk.effect):
+            ready = risk.effect.lowest
+            dips.append(replace(dip, lowest=ready.min, is_certain=ready.min == ready.max))
+            added.remove(risk)
         else:
             lowest = min(dip.lowest, risk.effect.lowest.min)
             dips.append(replace(dip, lowest=lowest, has_row=False))
     return fix.with_price(dips=tuple(dips)).with_rows(*_risk_rows(added, tried))
+
+
+def _drops_beyond_evictions(effect: Effect) -> bool:
+    """Return whether more pods are missing at once than are preempted, as a rollout stops some."""
+    return effect.before - effect.lowest.min > effect.evicted.max
 
 
 def _is_about(dip: Dip, effect: Effect, wording: Wording) -> bool:

@@ -218,5 +218,6 @@ def test_a_rollout_that_preempts_its_own_pods_stops_one_first(tmp_path):
     assert "(maxSurge 0, maxUnavailable 1)" in fixes[0]["action"]
     assert fixes[0]["dips"][0]["lowest"] == fixes[0]["effects"][0]["lowest"]["min"]
     assert f"keeps {fixes[0]['dips'][0]['lowest']} Ready pod" in fixes[0]["result"]
+    assert "default/web may drop from 3 to 1 Ready pod" in " ".join(fixes[0]["sentences"])
     (other,) = (fix for fix in fixes if "does not preempt" in fix["action"])
     assert "- priorityClassName: high" in other["diffs"][0]["lines"]
