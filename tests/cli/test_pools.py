@@ -124,9 +124,10 @@ def test_request_of_a_large_init_container_is_lowered(tmp_path):
     step = {"name": "render", "image": "r:1", "resources": {"requests": {"cpu": "4"}}}
     cluster = changed(tmp_path, pod("tiles", "1", initContainers=[step]))
 
-    fix = Screen.of(ask("why", "tiles", *cluster, "--details").out).fixes[1]
+    fixes = Screen.of(ask("why", "tiles", *cluster, "--details").out).fixes
 
-    assert re.match("Or lower .*container render", fix.action)
+    [lower] = (fix for fix in fixes if fix.action.startswith("Or lower"))
+    assert "init container render from 4000m to 2900m" in lower.action
 
 
 def test_template_with_a_request_above_its_limit_is_refused_and_stops_no_pod():
