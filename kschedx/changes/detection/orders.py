@@ -12,6 +12,7 @@ from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final
 
 from kschedx.base.record import replace
+from kschedx.base.work import work_done
 from kschedx.changes.deploy.target import MAX_ROLLOUTS_WITH_ARRIVALS, Target, start_obstacles
 from kschedx.changes.detection.failed_starts import new_start_obstacles
 from kschedx.changes.detection.other_times import with_other_times
@@ -50,6 +51,11 @@ _ORDERS_IF_LARGE: Final = 2
 
 _SHARE_OF_ORDERS: Final = 0.8
 """The part of the computing budget for orders of events. The rest is for later simulations."""
+_WORK_WITHOUT_ANALYSIS: Final = 125_000
+"""The units of work for the orders of `simulate_without_analysis`, which runs once for each fix.
+
+The least and the most favourable order are simulated even if they take more.
+"""
 
 
 def simulate_orders(
@@ -80,10 +86,17 @@ def simulate_without_analysis(
 ) -> list[Simulated]:
     """Return the runs that `simulate_orders` has, the worst first, but for its analyses' variants.
 
-    Those ask what else could go wrong, as when another pod arrives during a rollout.
+    Those ask what else could go wrong, as when another pod arrives during a rollout. A
+    simulation that takes long gets fewer orders.
     `needs_samples` tells from the end of a run whether pseudo-random orders are worth their cost.
     """
-    _, runs = _explore(scenario, "both", _orders_without_analysis)
+    start = work_done()
+
+    def runs_after(first: Simulated) -> int:
+        affordable = _WORK_WITHOUT_ANALYSIS // max(work_done() - start, 1)
+        return min(_orders_without_analysis(first), max(affordable, _ORDERS_IF_LARGE))
+
+    _, runs = _explore(scenario, "both", runs_after)
     samples = any(needs_samples(run.world) for run in runs)
     effects, _ = _effects_over_orders(runs, samples=samples)
     worse = with_other_times(runs[0], effects)
