@@ -5,9 +5,10 @@ happened before cannot be the cause, because that revision ran in spite of it. A
 strings in the API's format, which sort in the order of time.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Final, Self
 
+from kschedx.base.caching import cached_for_last
 from kschedx.base.record import Record
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.model.api.pod import Pod, PodTemplate
@@ -56,6 +57,15 @@ class Period(Record):
     @classmethod
     def of(cls, workload: Workload, cluster: ClusterView) -> Self | None:
         """Return the period; None if nothing shows that the workload has ever run."""
+        # Each Pending pod of a workload asks, and the answer takes a look at all its pods.
+        return cluster.cached_for_pods(cls._finder, None)(workload)
+
+    @classmethod
+    def _finder(cls, cluster: ClusterView, _: None) -> Callable[[Workload], Self | None]:
+        return cached_for_last(lambda workload: cls._find(workload, cluster))
+
+    @classmethod
+    def _find(cls, workload: Workload, cluster: ClusterView) -> Self | None:
         snapshot = cluster.snapshot
         calendar = cluster.calendar
         pods = active_pods(pods_of(snapshot, workload))
