@@ -32,7 +32,7 @@ _NO_SECRETS: Final = lazy_compile(r"\.protocol$|\.capabilities\.")
 class PutPartsBack(PodEdit, dict=True):
     """An edit that gives parts of a pod template the values that they had before a change."""
 
-    code: ClassVar[str] = "put-fields-back"
+    code: ClassVar[str] = "put-parts-back"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
     restores_template: ClassVar[bool] = True
     prefers_unread_patch: ClassVar[bool] = True

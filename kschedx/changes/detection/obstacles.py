@@ -11,6 +11,7 @@ from typing import Final
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import format_count, join_few_names
 from kschedx.changes.detection import suspects
+from kschedx.changes.detection.detectors.stuck import risk_of_later_obstacle
 from kschedx.changes.detection.failed_starts import start_topic
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.detection.rollout_result import AssessedRollout
@@ -37,14 +38,13 @@ from kschedx.diagnosis.rows.row import Label
 from kschedx.model.api.field_paths import field_at, is_list_step
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.workloads.job import CronJob
-from kschedx.model.api.workloads.workload import PodOwner, Workload
+from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.quotas import QuotaRefusal
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.template_parts import TemplateChange, TemplatePart
 from kschedx.model.snapshot.admission.pod_security import template_in
-from kschedx.model.snapshot.admission.unread_fields import with_unread_fields_of
+from kschedx.model.snapshot.admission.unread_fields import workload_of_next_pods
 from kschedx.model.snapshot.files.field_path import Where
 from kschedx.model.snapshot.kinds import BY_NAME
 from kschedx.replay.apiserver.write import Write
@@ -159,9 +159,9 @@ def _as_risk(name: ObjectName, obstacle: FoundObstacle) -> Risk:
         suspects=_fields_of(obstacle),
         about=obstacle.code,
         effect=f"a new pod {_SYMPTOMS[obstacle.stage]}",
-        cause=(obstacle.code, obstacle.cause),
+        cause=(obstacle.cause,),
     )
-    return Risk.of(RiskCode.STUCK, topic, origin)
+    return risk_of_later_obstacle(topic, origin)
 
 
 def _field_of(part: TemplatePart) -> SuspectField:
@@ -273,10 +273,8 @@ class _PlannedPods(Record, dict=True):
         written = self._writes[-1] if self._writes else None
         simulated = self._world.store.workloads.get(Owner(*self.name.parts))
         new = written.new if written else simulated or stored
-        item = (
-            with_unread_fields_of(new.next_run(), new, before) if isinstance(new, CronJob) else new
-        )
-        if not isinstance(item, Workload):
+        item = workload_of_next_pods(new, before)
+        if item is None:
             return None
         if not isinstance(stored, PodOwner):
             return TemplateChange(item)

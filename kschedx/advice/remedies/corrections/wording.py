@@ -43,8 +43,10 @@ from kschedx.replay.simulate.rollout import SimulatedRollout
 
 _MAX_ROWS: Final = 2
 """How many rows or clauses of one kind are shown by default. The others are only counted."""
+_MAX_CLAUSES: Final = 5
+"""How many corrections the title of a fix names: one for each obstacle that a card can list."""
 _MAX_CAUSES: Final = 3
-"""How many parts of a change a card blames, and a fix names. --details has the others."""
+"""How many parts of a change a card blames. --details has the others."""
 _RETAINED_VOLUME_HARM: Final = "no new claim gets that data, until you bind the volume to one"
 _RESULT_BY_RISK: Final = {
     RiskCode.REFUSED: "it is no longer refused",
@@ -337,7 +339,7 @@ def _describe_replacements(replacements: Sequence[ReplacedPart]) -> str:
     for each in replacements:
         if not (has_volume and "volumeMounts" in each.part.path):
             objects_by_clause.setdefault(each.clause, {})[str(each.part.name)] = None
-    shown = list(objects_by_clause.items())[:_MAX_CAUSES]
+    shown = list(objects_by_clause.items())[:_MAX_CLAUSES]
     are_fields = all(each.part.path for each in replacements)
     if are_fields and len(shown) > 1 and len({frozenset(names) for _, names in shown}) == 1:
         # All clauses are about the same objects, so each loses its last word, such as "in".

@@ -149,6 +149,11 @@ def _stuck_commands(change: ChangeResult) -> Iterator[Risk]:
             yield Risk(RiskCode.STUCK, None, clause, request.interruption, is_certain, line=line)
 
 
+def risk_of_later_obstacle(topic: RiskTopic, origin: RiskOrigin) -> Risk:
+    """Return the risk that new pods stay stuck even when their first obstacle is gone."""
+    return Risk.of(RiskCode.STUCK, topic, origin)
+
+
 def _unless_helped(risk: Risk) -> Risk:
     """Return the risk as one that a command whose effect is not simulated may remove."""
     clause = f"unless another command helps, {risk.clause}"

@@ -13,7 +13,7 @@ from kschedx.base.record import Record
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.api.workloads.job import CronJob, Job
+from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.revision import (
     ControllerRevision,
     Revision,
@@ -116,7 +116,7 @@ def runs_as_revisions(workload: Workload, snapshot: Snapshot) -> list[Revision]:
     empty if `workload` is no such Job, or if no earlier Job has succeeded.
     """
     owner = owner_of(workload.metadata)
-    if not isinstance(workload, Job) or owner is None or owner.kind != CronJob.kind_name:
+    if owner is None or owner.kind != CronJob.kind_name:
         return []
     cron_job = snapshot.get(CronJob, f"{owner.namespace}/{owner.name}")
     if cron_job is None:
@@ -132,7 +132,7 @@ def runs_as_revisions(workload: Workload, snapshot: Snapshot) -> list[Revision]:
     return [_as_revision(job, snapshot) for job in (workload, earlier_successes[-1])]
 
 
-def _as_revision(job: Job, snapshot: Snapshot) -> Revision:
+def _as_revision(job: Workload, snapshot: Snapshot) -> Revision:
     # The labels of a Job's template name the Job, so they differ in every run.
     template = PodTemplate(spec=job.template.spec)
     revision = ControllerRevision(metadata=job.metadata, data=RevisionData(RevisionSpec(template)))

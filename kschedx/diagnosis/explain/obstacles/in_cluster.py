@@ -24,7 +24,7 @@ from kschedx.diagnosis.explain.obstacles.search import find_obstacles
 from kschedx.diagnosis.explain.obstacles.trial import PodTrial
 from kschedx.diagnosis.explain.situation import LACKS_A_NODE
 from kschedx.model.api.meta import Object
-from kschedx.model.api.workloads.job import CronJob, Job
+from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.ownership import job_of_pod, pods_of
 from kschedx.model.cluster.pod_creation import SecurityRefusal
@@ -32,7 +32,7 @@ from kschedx.model.cluster.revisions import template_of_revision
 from kschedx.model.cluster.template_parts import TemplateChange
 from kschedx.model.cluster.workload_progress import outdated_pod_keys
 from kschedx.model.snapshot.admission.pod_security import template_in
-from kschedx.model.snapshot.admission.unread_fields import with_unread_fields_of
+from kschedx.model.snapshot.admission.unread_fields import workload_of_next_pods
 from kschedx.model.snapshot.snapshot import key_of
 
 
@@ -80,10 +80,7 @@ class ObstacleSearch(Record, dict=True):
         evidence = self.evidence
         snapshot = evidence.snapshot
         if evidence.subject is not None:
-            item = evidence.subject.item
-            if isinstance(item, CronJob):
-                return with_unread_fields_of(item.next_run(), item, snapshot)
-            return item if isinstance(item, Workload) else None
+            return workload_of_next_pods(evidence.subject.item, snapshot)
         workload = evidence.template_owner or job_of_pod(evidence.pod, snapshot)
         if not isinstance(workload, Workload) or len(workload.templates) != 1:
             return None
@@ -117,7 +114,7 @@ class ObstacleSearch(Record, dict=True):
         snapshot = self.evidence.snapshot
         # The revisions of a CronJob are its Jobs.
         earlier: Object = revision
-        if isinstance(workload, Job):
+        if workload.runs_to_completion:
             earlier = snapshot.get(Job, key_of(revision)) or revision
         before, after = (template_in(item, snapshot.original(item)) for item in (earlier, workload))
         return TemplateChange.of_values(workload, before, after) or TemplateChange.of_objects(

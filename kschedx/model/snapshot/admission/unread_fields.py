@@ -21,6 +21,7 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.release import Release
 from kschedx.model.api.schema import read_generated_table
+from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.workload import PodOwner, Workload
 from kschedx.model.snapshot.admission.pod_security import (
@@ -125,6 +126,13 @@ def with_unread_fields_of(item: T, source: Object, cluster: Snapshot) -> T:
         if value is not None:
             item = with_annotation(item, key, value)
     return item
+
+
+def workload_of_next_pods(item: Object | None, cluster: Snapshot) -> Workload | None:
+    """Return the workload that creates an object's next pods: for a CronJob, its next Job."""
+    if isinstance(item, CronJob):
+        return with_unread_fields_of(item.next_run(), item, cluster)
+    return item if isinstance(item, Workload) else None
 
 
 def with_start_in_template(item: W, cluster: Snapshot, *, is_draft: bool) -> W:
