@@ -11,7 +11,7 @@ from tests.case_files import GOLDENS
 
 ROOT = Path(__file__).parents[1]
 _WORDS = re.compile(r"(?<![\w\\/=:.-])[a-z]+(?: [a-z]+)+(?![\w/=?*-])", re.IGNORECASE)
-_COMPOSED = ("kubectl delete pvc", "kubectl patch pvc")
+_COMPOSED = ("kubectl delete pvc", "kubectl patch pvc", "kubectl label node")
 """What kschedx puts together from parts, and no golden screen has."""
 
 

@@ -8,6 +8,7 @@ the searches in `advice/searches`.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from kschedx.advice.edits.priority import RaisePriority
@@ -26,6 +27,7 @@ from kschedx.model.snapshot.snapshot import Snapshot
 if TYPE_CHECKING:
     from kschedx.diagnosis.explain.history.culprit import Culprit
     from kschedx.diagnosis.explain.investigation import Investigation
+    from kschedx.diagnosis.explain.obstacles.obstacle import PodObstacle
 
 
 def is_in_rollout(item: Object | None, snapshot: Snapshot) -> bool:
@@ -69,8 +71,8 @@ class Problem(Record, kw_only=True):
     """The diagnosis of the pod that waits, in the cluster now or in the one after `change`."""
     culprit: Culprit | None = None
     """The recent changes that are to blame for the problem."""
-    has_several_obstacles: bool = False
-    """Whether something else would stop the pod once its first obstacle is gone."""
+    obstacles: Sequence[PodObstacle] = ()
+    """What stops the pod, and what would stop it next."""
     has_outdated_template: bool = False
     """Whether the waiting pod was made from an earlier template, and does not get a later one."""
     waits_for_old_pods: bool = False
@@ -88,6 +90,10 @@ class Problem(Record, kw_only=True):
     def is_foreseen(self) -> bool:
         """Whether the problem has not happened yet, so that nobody can look at the pod or wait."""
         return self.change is not None
+
+    @property
+    def has_several_obstacles(self) -> bool:
+        return len(self.obstacles) > 1
 
     @property
     def evidence(self) -> Evidence | None:

@@ -23,7 +23,7 @@ from kschedx.advice.edits.nodes import LabelNode, LabelNodes
 from kschedx.advice.edits.placement import AddToleration
 from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.edits.workloads import SetStrategy
-from kschedx.advice.fix import Fix
+from kschedx.advice.fix import Fix, Relation
 from kschedx.advice.fixes import LONGER_SEARCH
 from kschedx.advice.order import corrects_mistake
 from kschedx.advice.problem import Problem
@@ -187,7 +187,7 @@ def _only_inspects_refusal(candidate: Fix, problem: Problem) -> bool:
 def has_needless_edit(candidate: Fix, problem: Problem, others: Sequence[Fix]) -> bool:
     """Return whether another candidate is as good with only some of this candidate's edits."""
     for other in others:
-        if len(other.edits) >= len(candidate.edits):
+        if len(other.edits) >= len(candidate.edits) or other.relation is Relation.FOLLOW_UP:
             continue
         is_subset = set(other.edits) < set(candidate.edits)
         helps_as_much = is_subset and other.solves_problem >= candidate.solves_problem

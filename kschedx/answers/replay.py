@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Final, TypeVar
 from kschedx.advice.fixes import Fixes
 from kschedx.advice.pipeline import advise
 from kschedx.advice.remedies.autoscaler.pools import pool_fixes, with_pool_fixes
-from kschedx.advice.remedies.node_search.search import find_manual_deletion
+from kschedx.advice.remedies.node_search.manual_deletion import find_manual_deletion
 from kschedx.advice.searches.pod import PodSearch
 from kschedx.advice.trials.outcomes import OutcomeSimulator, shared_outcomes
 from kschedx.answers.setup import Setup, control_plane

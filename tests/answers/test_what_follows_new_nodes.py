@@ -52,4 +52,4 @@ def test_priority_harms_the_job_for_good_and_not_the_workload_itself():
     answer = words(two_waiting_pods(), "preempt", "deploy/pay", *ONE_MORE)
 
     assert "and the Job fails for good: the lost pod exceeds its backoffLimit of 0" in answer
-    assert "of Deployment pay after it has started" not in answer
+    assert "has started" not in answer

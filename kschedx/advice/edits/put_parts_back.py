@@ -6,18 +6,21 @@ The rest of the change stays, such as a new image. The parts are the culprits of
 from collections.abc import Sequence
 from typing import Any, ClassVar, Final, Self, cast
 
-from kschedx.advice.edits.edit import PodEdit, Wording, WorkloadT
+from kschedx.advice.edits.edit import PodEdit, Step, Wording, WorkloadT
+from kschedx.advice.kubectl.diffs import diff_of
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import cached_property, replace
 from kschedx.diagnosis.explain.history.template_words import describe_undoing
 from kschedx.diagnosis.explain.obstacles.obstacle import PodObstacle
 from kschedx.diagnosis.explain.repairs import carry_over
+from kschedx.diagnosis.rows.row import Row
 from kschedx.model.api.json_patch import Operation, diff_documents
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.revisions import HIDDEN_VALUE
 from kschedx.model.cluster.template_parts import TemplateChange, TemplatePart
+from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.admission.unread_fields import (
     with_start_in_template,
     with_unread_fields_of,
@@ -98,3 +101,24 @@ class PutPartsBack(PodEdit, dict=True):
             return ()
         earlier = replace(self.change, after={"spec": spec}).values_without(self.parts)
         return tuple(diff_documents(spec, earlier["spec"], path))
+
+
+class LeavePartsOut(PutPartsBack):
+    """The same edit for a change that is only planned, so that the user edits the manifest."""
+
+    rewrites_change: ClassVar[bool] = True
+
+    def __hash__(self) -> int:
+        return hash(self.parts)
+
+    def step(self, pod: Pod, cluster: ClusterView) -> Step:
+        return Step(self.code, self.message)
+
+    @property
+    def diff_rows(self) -> tuple[Row, ...]:
+        """The diff of the template; empty if not all of its fields are known."""
+        if not self.change.has_all_fields:
+            return ()
+        item = self.change.item
+        after = self.change.values_without(self.parts)
+        return (diff_of(f"{item.kind} {item.name}", self.change.after, after, "spec.template").row,)

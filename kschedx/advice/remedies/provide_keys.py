@@ -10,6 +10,7 @@ from typing import Final
 
 from kschedx.advice.edits.creation import FILL_IN_VALUES, ProvideKeys
 from kschedx.advice.edits.manual import ManualStep
+from kschedx.advice.missing_objects import keys_needed
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.goal import GoalSearch, SimulatedEdits
@@ -20,8 +21,7 @@ from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.meta import Object
 from kschedx.model.cluster.start_obstacles import KeyMismatch, StartObstacle
-from kschedx.model.snapshot.admission.requirements import RequiredObject, requirements_of
-from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.model.snapshot.admission.requirements import RequiredObject
 
 _MAX_ROUNDS: Final = 8
 """The limit on simulations. A pod reports only the first thing that it lacks in each one."""
@@ -47,7 +47,7 @@ def provide_missing_keys(goal: GoalSearch) -> Iterator[ProposedEdits]:
             is_in_change = exists and address in goal.run.world.snapshot.rewritten
             first_edit = ProvideKeys(*address, (), exists=exists, is_in_change=is_in_change)
             edit = edit_by_object.get(address, first_edit)
-            keys = {*edit.keys, *_keys_needed(missing, source, tried.run.world.snapshot)}
+            keys = {*edit.keys, *keys_needed(missing, source, tried.run.world.snapshot)}
             edit_by_object[address] = replace(edit, keys=tuple(sorted(keys)))
         if edit_by_object == before:
             break
@@ -63,18 +63,6 @@ def _start_obstacles(tried: SimulatedEdits) -> Iterator[tuple[Object, StartObsta
             owner = world.store.workload_of(live)
             workload = world.store.workloads.get(owner) if owner else None
             yield workload or live.pod, obstacle
-
-
-def _keys_needed(missing: RequiredObject, source: Object, snapshot: Snapshot) -> list[str]:
-    """Return the missing key, or, if a whole object is missing, all keys that the pod reads."""
-    if missing.key:
-        return [missing.key]
-    requirements = requirements_of(source, snapshot) or ()
-    return [
-        required.key
-        for required in requirements
-        if required.key and required.without_key == missing.without_key
-    ]
 
 
 def suggest_existing_keys(keys: KeyMismatch | None) -> Iterator[ManualStep]:

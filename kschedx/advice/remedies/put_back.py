@@ -9,7 +9,7 @@ Changes of other objects are put back by `take_back_culprit.py` after they were 
 """
 
 from collections.abc import Iterator, Sequence
-from typing import Any, ClassVar, Final, cast
+from typing import TYPE_CHECKING, Any, ClassVar, Final, cast
 
 from kschedx.advice.edits.edit import Edit, Edits, PodEdit, Wording, apply_to_workload
 from kschedx.advice.edits.put_parts_back import PutPartsBack
@@ -24,7 +24,6 @@ from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import replace
 from kschedx.base.words import join_all
-from kschedx.diagnosis.explain.investigation import Investigation
 from kschedx.diagnosis.explain.obstacles.obstacle import PodObstacle
 from kschedx.model.api.pod import Pod, PodSpec, PodTemplate
 from kschedx.model.api.workloads.rollable import Rollable
@@ -34,6 +33,9 @@ from kschedx.model.cluster.operators import init_containers_following, operator_
 from kschedx.model.ecosystem.schedulers import DEFAULT_NAME as DEFAULT_SCHEDULER
 from kschedx.model.snapshot.admission.unread_fields import without_added_annotations
 from kschedx.model.snapshot.snapshot import Snapshot
+
+if TYPE_CHECKING:  # a simulation that needs no diagnosis starts faster without it
+    from kschedx.diagnosis.explain.investigation import Investigation
 
 _PLACEMENT_FIELDS: Final = {
     "node_selector": "nodeSelector",
@@ -87,7 +89,7 @@ class PutFieldsBack(PodEdit):
         return PodEdit.for_workload(edit, item, stored)
 
 
-def put_culprits_back(investigation: Investigation) -> PutPartsBack | None:
+def put_culprits_back(investigation: "Investigation") -> PutPartsBack | None:
     """Return the edit that takes back the culprits of all obstacles, if the card needs one.
 
     A single obstacle has remedies of its own. It needs the edit only for a field that none of them
@@ -101,14 +103,14 @@ def put_culprits_back(investigation: Investigation) -> PutPartsBack | None:
     return edit if is_of_volumes and not isinstance(edit.change.item, Rollable) else None
 
 
-def put_later_culprits_back(investigation: Investigation) -> PutPartsBack | None:
+def put_later_culprits_back(investigation: "Investigation") -> PutPartsBack | None:
     """Return the edit for the later obstacles, if only the first is not the template's fault."""
     obstacles = investigation.obstacles
     return _put_back(obstacles[1:], investigation) if obstacles and not obstacles[0].parts else None
 
 
 def _put_back(
-    obstacles: Sequence[PodObstacle], investigation: Investigation
+    obstacles: Sequence[PodObstacle], investigation: "Investigation"
 ) -> PutPartsBack | None:
     """Return the edit against these obstacles, unless the pods need more than it would leave."""
     if not (obstacles and obstacles[0].parts):

@@ -7,6 +7,7 @@ For example, a higher quota lets a Deployment create its pods, but they also nee
 from collections.abc import Container
 
 from kschedx.advice.edits.added_nodes import AddNode
+from kschedx.advice.edits.claims import ProvideClaim
 from kschedx.advice.edits.creation import SetResources
 from kschedx.advice.edits.edit import Edit, Edits, PodEdit
 from kschedx.advice.edits.nodes import NodeEdit
@@ -80,13 +81,15 @@ def node_against_preemption(pod: Pod, plane: ControlPlane, cluster: ClusterView)
 
 
 def _edits_real_object(edit: Edit, nodes: Container[str]) -> bool:
-    """Return whether an edit is for the pod's spec or for one of the cluster's real `nodes`.
+    """Return whether an edit is for the pod's spec, its claim, or one of the real `nodes`.
 
     A simulation has nodes and pods of its own, which the user cannot edit.
     """
     if isinstance(edit, AddNode):
         return edit.copied_node in nodes
-    return isinstance(edit, PodEdit) or (isinstance(edit, NodeEdit) and edit.node in nodes)
+    return isinstance(edit, PodEdit | ProvideClaim) or (
+        isinstance(edit, NodeEdit) and edit.node in nodes
+    )
 
 
 def edited_field(edit: Edit) -> object:

@@ -271,7 +271,7 @@ class ChangeSolver(Solver[ProposedEdits]):
 
 def solve_goal(goal: GoalSearch, review: Review) -> list[Fix]:
     """Return the candidates for one goal. Those that are harmful or not simulated come last."""
-    candidates = list(_fixes_for_refused_pods(goal, review))
+    candidates = [*_fix_without_culprits(goal, review), *_fixes_for_refused_pods(goal, review)]
     stuck = goal.rollout
     if stuck and stuck.run.refusals:
         # The API server refuses new pods. The remedies are only asked if other pods are not Ready
@@ -288,6 +288,23 @@ def solve_goal(goal: GoalSearch, review: Review) -> list[Fix]:
         for edits in _edits_worth_extending(goal, working, review):
             candidates += _fixes_without_losses(goal, edits, candidates, review)
     return [*candidates, *(fix for fix in searched if fix.harm or not fix.is_simulated)]
+
+
+def _fix_without_culprits(goal: GoalSearch, review: Review) -> Iterator[Fix]:
+    """Yield the fix that leaves the culprits of several obstacles out of a planned rollout.
+
+    A script does not need it, because the search for corrections edits its commands and files.
+    """
+    if len(goal.risk.obstacles) <= 1 or goal.script is not None:
+        return
+    from kschedx.advice.edits.put_parts_back import LeavePartsOut  # rarely needed
+    from kschedx.changes.detection.obstacles import template_change_of
+
+    change = template_change_of(goal.risk, goal.without_edits.result)
+    if edit := LeavePartsOut.of(goal.risk.obstacles, change):
+        source = Fix((edit,)).with_rows(*edit.diff_rows)
+        proposed = ProposedEdits(source.edits, source_fix=source, is_exact=True)
+        yield from filter(None, [ChangeSolver(goal, review).replay(proposed)])
 
 
 def _search_remedies(goal: GoalSearch, review: Review) -> list[Fix]:

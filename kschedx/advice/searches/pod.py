@@ -100,7 +100,7 @@ class PodSearch(FixSearch):
             workload=evidence.template_owner or job_of_pod(evidence.pod, evidence.snapshot),
             culprit=self.investigation.culprit if self.outcomes else None,
             investigation=self.investigation,
-            has_several_obstacles=len(self.investigation.obstacles) > 1,
+            obstacles=self.investigation.obstacles,
             has_outdated_template=bool(
                 evidence.what_if.outdated or propose_recreating_job(evidence, self.scheduler)
             ),
@@ -147,7 +147,8 @@ class PodSearch(FixSearch):
             yield candidate
             # If even the best fix is not enough, the pod may have a second cause.
             if candidate is best and not (candidate.solves_problem or self.is_second_cause):
-                yield from self._fix_for_second_cause()
+                follow_ups = self._fix_for_second_cause()
+                yield from (fix for fix in follow_ups if fix.edits[0] not in candidate.edits)
 
         # Fields that the snapshot lacks may leave the fixes in doubt.
         if self.evidence.snapshot.unknown and (harmless or can_search_edits(search)):

@@ -69,7 +69,7 @@ class WorkloadSearch(FixSearch):
             pod=evidence.pod,
             workload=subject.item if isinstance(subject.item, Workload) else None,
             culprit=self.investigation.culprit,
-            has_several_obstacles=len(self.investigation.obstacles) > 1,
+            obstacles=self.investigation.obstacles,
             can_be_repeated=is_refused and is_in_rollout(subject.item, evidence.snapshot),
             waits_for_old_pods=is_refused,
             exceeds_quota=exceeds_quota,

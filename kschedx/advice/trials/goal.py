@@ -133,6 +133,7 @@ class GoalSearch(RiskOfChange):
         """
         if not proposed.edits:
             return self.without_edits
+        proposed = self._with_missing_objects(proposed)
         key = proposed.edits, proposed.owner or self.owner, proposed.is_for_one_workload
         if key not in self.simulations:
             preparation: Simulated | None = None
@@ -150,6 +151,19 @@ class GoalSearch(RiskOfChange):
                     tried = least_favourable
             self.simulations[key] = tried
         return self.simulations[key]
+
+    def _with_missing_objects(self, proposed: ProposedEdits) -> ProposedEdits:
+        """Add the edits without which the pods would get a node, and then not start."""
+        obstacles = self.risk.obstacles
+        if proposed.scenario or not any(each.missing_object for each in obstacles[1:]):
+            return proposed
+        from kschedx.advice.missing_objects import edits_for_missing_objects  # rarely needed
+
+        edits = proposed.edits
+        more = edits_for_missing_objects(
+            edits, obstacles, self.workload_after(), self.run.world.snapshot
+        )
+        return replace(proposed, edits=(*edits, *more))
 
     def edits_of_others(self, proposed: ProposedEdits) -> dict[Owner, Edits]:
         """Return the proposed edits, adapted to each workload of `same_cause_goals` they fit."""
@@ -200,7 +214,7 @@ class GoalSearch(RiskOfChange):
     def tested(self, proposed: ProposedEdits) -> Fix:
         """Return the proposal as a fix, with its outcome and any reason not to make it."""
         tried = self.simulate(proposed)
-        edits = proposed.edits
+        edits = tried.proposed.edits
         model = proposed.source_fix
         still_failing = tried.still_failing
         fix = Fix(edits, stated_kind=self.kind_of(proposed)).with_outcome(tried.outcome)

@@ -37,7 +37,7 @@ def problem_of_risk(
         workload=goal.workload_after(),
         change=UserChange(),
         investigation=investigation,
-        has_several_obstacles=len(goal.risk.obstacles) > 1,
+        obstacles=goal.risk.obstacles,
         can_be_repeated=True,
     )
     if goal.drain is not None:

@@ -317,6 +317,7 @@ class SimulationWriter(Record):
         if write.old is None:
             pod = world.admission.admit_pod(pod)
             if refusal := world.admission.refusal(world.views.of(pod), None):
+                self.request.writes[:] = [each for each in self.request.writes if each is not write]
                 raise RefusedError(f"the API server refuses Pod {pod.key}: {refusal.message}")
             # A pod with a nodeName bypasses the scheduler. The None says that it has no owner.
             if pod.spec.node_name or not world.create(pod, None):

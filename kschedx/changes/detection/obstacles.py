@@ -98,6 +98,11 @@ def with_obstacles(issues: Sequence[Issue], result: ChangeResult) -> list[Issue]
     return listed
 
 
+def template_change_of(risk: Risk, result: ChangeResult) -> TemplateChange | None:
+    """Return how the change alters the template that a risk's obstacles refer to."""
+    return _PlannedPods(risk.workload, risk, result).change if risk.workload else None
+
+
 def _stops_new_pods(risk: Risk, result: ChangeResult) -> bool:
     if risk.code is RiskCode.REMOVED:
         return _selects_no_node(risk, result)
@@ -199,7 +204,7 @@ class _PlannedPods(Record, dict=True):
     result: ChangeResult
 
     def obstacles(self) -> tuple[FoundObstacle, ...]:
-        change = self._change
+        change = self.change
         if change is None:
             return ()
         world = self._world
@@ -266,7 +271,7 @@ class _PlannedPods(Record, dict=True):
         return self.result.before.get(kind.type, key) if kind else None
 
     @cached_property
-    def _change(self) -> TemplateChange | None:
+    def change(self) -> TemplateChange | None:
         """The change of the workload's template; None if the object has no pod template."""
         stored = self._stored
         before = self.result.before
@@ -285,7 +290,7 @@ class _PlannedPods(Record, dict=True):
         )
 
     def _suspects(self, found: Hindrance) -> Sequence[SuspectedChange]:
-        change = self._change
+        change = self.change
         assert change is not None
         changed_parts = []
         for part in change.parts:

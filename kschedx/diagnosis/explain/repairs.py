@@ -21,6 +21,7 @@ from kschedx.model.cluster.new_nodes import permanent_taints
 from kschedx.model.cluster.ownership import is_one_per_node
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.taints import UNREACHABLE
+from kschedx.replay.engine.causes.claims import ClaimNotFound
 from kschedx.replay.engine.causes.placement import UntoleratedTaint
 
 _STAYS_PENDING: Final = (Situation.PLACEMENT_EXCLUDES_ALL, Situation.TOO_SMALL, Situation.FULL_NOW)
@@ -146,18 +147,23 @@ def _recovered_node(node: Node) -> Node:
 def repair_of_claims(evidence: Evidence) -> Repair | None:
     """Return the repair in which the pod's unbound PersistentVolumeClaims are no obstacle.
 
-    The repair removes those volumes from the pod. Return None unless the pod has such claims, and
-    all nodes would reject it even without them.
+    The repair removes those volumes from the pod. Return None if the pod has no such claims, or if
+    some node is known to take it without them.
     """
     # `also_blocked` says what the nodes have against the pod, apart from its unbound claims.
     further = evidence.also_blocked
-    if further is None or further.refusing_count < further.node_count or not further.unknown_claims:
+    claims: Collection[str] = ()
+    if further is not None and further.refusing_count >= further.node_count:
+        claims = further.unknown_claims
+    elif further is None and (prefilter := evidence.attempt.prefilter):  # as for a simulated pod
+        claims = [cause.claim for cause in prefilter.causes if isinstance(cause, ClaimNotFound)]
+    if not claims:
         return None
     pod = evidence.pod
     volumes = {
         volume.name
         for volume in pod.spec.volumes
-        if f"{pod.namespace}/{claim_name(pod, volume)}" in further.unknown_claims
+        if f"{pod.namespace}/{claim_name(pod, volume)}" in claims
     }
     return Repair("even with a volume", lambda replica: _without_volumes(replica, volumes))
 

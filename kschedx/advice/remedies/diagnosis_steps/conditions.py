@@ -55,7 +55,12 @@ def _for_waiting_pod(
 @_for_waiting_pod
 def is_useless_for_diagnosis(edits: Edits, investigation: Investigation) -> bool:
     """Return whether the diagnosis rules the edits out, even if the pod then gets a node."""
-    return not proposer_for(investigation.diagnosis).allows(edits)
+    proposer = proposer_for(investigation.diagnosis)
+    if proposer.allows(edits):
+        return False
+    # In a fix for several obstacles, the further edits are for the later ones.
+    later = investigation.later_rejections if proposer.allows(edits[:1]) else ()
+    return not any(proposer_for(each.diagnosis).allows(edits[1:]) for each in later)
 
 
 @_for_waiting_pod

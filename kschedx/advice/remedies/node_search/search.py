@@ -15,7 +15,7 @@ from itertools import chain, islice, product
 from typing import TYPE_CHECKING, Final
 
 from kschedx.advice.edits.added_nodes import AddNode
-from kschedx.advice.edits.claims import MovePodsWithoutClaims
+from kschedx.advice.edits.claims import MovePodsWithoutClaims, ProvideClaim
 from kschedx.advice.edits.corrections import CorrectNodeLabel, CorrectTaint, CorrectValue
 from kschedx.advice.edits.deletions import DeletePods, EndDeletion
 from kschedx.advice.edits.edit import Edit, Edits, PodEdit, apply_all, are_supported
@@ -25,7 +25,6 @@ from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.edits.whole_resizes import with_whole_resizes
 from kschedx.advice.edits.workloads import ReduceReplicas, SetStrategy
 from kschedx.advice.fix import Fix
-from kschedx.advice.fixes import Fixes
 from kschedx.advice.harm import forbidden_reason, is_deep_cut
 from kschedx.advice.remedies.diagnosis_steps.proposals import proposals_for
 from kschedx.advice.remedies.new_nodes.counts import find_competitors, plan_nodes
@@ -48,7 +47,6 @@ from kschedx.base.words import join_names
 from kschedx.base.work import less_extra_work, separate_work_limit
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.deletions import claims_to_give_up
-from kschedx.diagnosis.explain.forecasts.if_pods_leave import ByHand
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.attachments import unattachable_nodes
@@ -144,19 +142,6 @@ def solve_pod_further(
     # On the command's shared work limit, this search would change the fixes of the next pod.
     with separate_work_limit():
         return list(map(solver.with_all_harm, search(solver, limits, review, known)))
-
-
-def find_manual_deletion(fixes: Fixes, attempt: Attempt, cluster: ClusterView) -> ByHand | None:
-    """Return the pods of the first fix that only deletes pods of lower priority, or None."""
-    priority = attempt.pod.priority
-    for fix in (*fixes.items, *fixes.avoid):
-        deletions = [edit for edit in fix.edits if isinstance(edit, DeletePods)]
-        keys = tuple(key for edit in deletions for key in edit.pods)
-        victims = map(cluster.find, keys)
-        outranks_all = all(victim is not None and victim.priority < priority for victim in victims)
-        if fix.trial.nodes and len(deletions) == len(fix.edits) and outranks_all:
-            return ByHand.of(keys, fix.trial.nodes, attempt, cluster)
-    return None
 
 
 def waiting_siblings(pod: Pod, cluster: ClusterView) -> tuple[Pod, ...]:
@@ -273,10 +258,10 @@ class _PodSolver(Solver[ProposedEdits]):
         kind = self.kind_of(edits)
         is_of_diagnosis = edits in self.hints.diagnosis_edits
         is_repair = is_of_diagnosis and kind.is_repair
+        if fix is None and (is_repair or isinstance(edits[0], ProvideClaim)):
+            fix = self._repair_with_second_step(edits)
         if fix is None and is_of_diagnosis and isinstance(edits[0], CorrectNodeLabel):
             fix = self._correction_with_scale_up(edits)
-        if fix is None and is_repair:
-            fix = self._repair_with_second_step(edits)
         if fix is None and is_of_diagnosis and edits[0].code == CorrectValue.code:
             # A wrong value is worth correcting even if the pod then still gets no node.
             fix = self._repair_with_new_nodes(edits) or self._correction_without_node(edits)
@@ -289,14 +274,17 @@ class _PodSolver(Solver[ProposedEdits]):
         return replace(fix, repairs_cause=is_repair, stated_kind=kind)
 
     def _repair_with_second_step(self, edits: Edits) -> Fix | None:
-        """Return the first harmless fix that also removes the later obstacles, or None."""
+        """Return the first harmless fix for all obstacles, a complete one if possible; or None."""
+        partial_fix = None
         for completed in islice(self._completions(edits), _MAX_COMPLETIONS):
             fix = self._test_edits(completed)
             # The test drops needless edits. A second step that works alone is no repair, and its
             # wording assumes the first step.
             if fix and not fix.harm and edits[0] in fix.edits:
-                return fix
-        return None
+                if not fix.is_partial:
+                    return fix
+                partial_fix = partial_fix or fix
+        return partial_fix
 
     def _repair_with_new_nodes(self, edits: Edits) -> Fix | None:
         """Return a repair that places the pod, with new nodes for its siblings.
@@ -350,7 +338,7 @@ class _PodSolver(Solver[ProposedEdits]):
         if isinstance(first_step[0], CorrectNodeLabel):
             # The corrected label selects a kind of node that exists, so no new pool is needed.
             steps = [step for step in steps if self.kind_of(step) is not RemedyKind.NEW_POOL]
-        return list(dict.fromkeys(steps))
+        return sorted(dict.fromkeys(steps), key=self._is_priority_for_details)
 
     def _test_edits(self, edits: Edits) -> Fix | None:
         """Replay and simulate the edits. Return None if they place no pod, or break a rule.

@@ -18,6 +18,7 @@ from kschedx.model.api.quantity import PODS
 from kschedx.model.cluster.pod_creation import CreationRefusal
 from kschedx.model.cluster.start_obstacles import StartObstacle
 from kschedx.model.cluster.template_parts import TemplatePart
+from kschedx.model.snapshot.admission.requirements import RequiredObject
 
 _CANNOT_START: Final = "cannot-start"
 
@@ -69,6 +70,12 @@ class Hindrance(Record):
     @classmethod
     def of_lack(cls, lack: StartObstacle) -> Self:
         return cls(PodStage.START, _CANNOT_START, lack.clause, lack=lack)
+
+    @property
+    def missing_object(self) -> RequiredObject | None:
+        """The object or key that the pod lacks; None for the key of an immutable object."""
+        lack = self.lack
+        return lack.requirement if lack and not (lack.keys and lack.keys.is_immutable) else None
 
     @property
     def key(self) -> Hashable:

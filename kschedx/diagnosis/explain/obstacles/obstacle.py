@@ -7,6 +7,7 @@ from kschedx.base.published import Hidden
 from kschedx.base.record import Record
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.template_parts import TemplatePart
+from kschedx.model.snapshot.admission.requirements import RequiredObject
 
 PREEMPTS: Final = "preempts"
 """The code for a pod that gets a node only by evicting others."""
@@ -52,3 +53,5 @@ class PodObstacle(Record):
     """What is assumed of the obstacle before, such as "even with a toleration"; else empty."""
     parts: Hidden[tuple[TemplatePart, ...]] = ()
     """The parts of the pod's own template that are in `culprit`."""
+    missing_object: Hidden[RequiredObject | None] = None
+    """The ConfigMap, Secret or key that the pod lacks, if that can be provided; otherwise None."""

@@ -47,6 +47,7 @@ def find_obstacles(
                 culprit=tuple(suspect.change for suspect in culprit),
                 condition=condition,
                 found=found,
+                missing_object=found.missing_object,
                 parts=tuple(suspect.part for suspect in culprit if suspect.part),
             )
         )
