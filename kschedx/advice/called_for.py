@@ -70,6 +70,7 @@ def ignores_correction(candidate: Fix, problem: Problem, others: Sequence[Fix]) 
         return False
     # The workload has run without the privileges that its last revision asks for.
     has_new_privileges = problem.culprit is not None and problem.culprit.is_own_revision
+    has_new_privileges |= problem.is_foreseen and any(each.parts for each in problem.obstacles[:1])
     if LowerSecurityLevel.code in candidate.codes and has_new_privileges:
         return True
     # Dropping an affinity accepts every value that widening it would.

@@ -30,6 +30,11 @@ class FixSearch(Record, dict=True):
         """The number of fixes that the answer shows, and that are therefore assessed."""
         return MAX_SHOWN
 
+    @property
+    def shows_details(self) -> bool:
+        """Whether the answer also has the fixes that get no place on the card."""
+        return False
+
     @cached_property
     def problem(self) -> Problem:
         """What is wrong, for the remedies, the rules and the order of fixes."""
@@ -66,6 +71,9 @@ def advise(search: FixSearch) -> Fixes:
         promising = [with_missing_objects(fix, search.problem) for fix in promising]
     accepted = review.apply_rules(fix.context.deliver(fix) for fix in promising)
     ordered = order_and_fill_card(accepted, review, search.shown_count)
+    if search.shows_details:
+        # A search simulates one order of events, and so may have missed some victims.
+        ordered = [fix.assessed() if fix.rule and _may_evict(fix) else fix for fix in ordered]
 
     # The longer search runs after the card is filled, so that --all-fixes does not change the card.
     proposed_later = list(search.propose_more(review, promising))
@@ -90,6 +98,10 @@ def advise(search: FixSearch) -> Fixes:
         moves=review.move_outcome,
     )
     return search.with_remarks(fixes)
+
+
+def _may_evict(fix: Fix) -> bool:
+    return not fix.trial.is_final and fix.outcome is not None and fix.outcome.harm.most > 0
 
 
 def _described(fix: Fix) -> Fix:

@@ -29,7 +29,7 @@ ROLLOUTS = [
     "reports/surge-pod-anti-affinity-on-one-node",
 ]
 
-WAYS_BACK = {"undo-rollout", "take-back"}
+WAYS_BACK = {"undo-rollout", "take-back", "put-parts-back"}
 """A rollback exists only after a change. Before it, the user can leave the change out."""
 
 

@@ -52,13 +52,12 @@ def test_why_names_the_cause(name, tmp_path):
 
 
 @pytest.mark.parametrize("name", [name for name in HAPPENED if name.startswith("pod-security.")])
-def test_a_new_host_path_is_blamed_on_the_workload_or_on_nobody(name, tmp_path):
+def test_a_new_host_path_is_blamed_on_the_workload(name, tmp_path):
     cell = cell_named(name)
 
     head, _ = head_and_fixes(cell.asked_why(tmp_path, "--no-fixes"))
 
-    # These recordings have no earlier run of the CronJob.
-    assert ("added the volume logs" in head) is not name.endswith(".cronjob")
+    assert "added the volume logs" in head
 
 
 def cures_in(fixes, cell):

@@ -82,6 +82,10 @@ class PodSearch(FixSearch):
         return self.investigation.evidence
 
     @property
+    def shows_details(self) -> bool:
+        return not self.only_shown
+
+    @property
     def outcomes(self) -> OutcomeSimulator | None:
         """The simulator that tells how far the workload gets with edits; None if there is none."""
         waiting = self.evidence.waiting_simulations

@@ -28,12 +28,14 @@ from kschedx.changes.detection.rollbacks import rollback_doubts
 from kschedx.changes.verdicts.risk import DoubtCode
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
+from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.cluster.clock import Timing
 from kschedx.model.cluster.ownership import Owner, is_one_per_node
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate import chance
+from kschedx.replay.simulate.change import Resync
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.effect import BARE_POD, Effect, combine_across_orders
 from kschedx.replay.simulate.end_state import EndState, read_outcome, with_moves
@@ -88,6 +90,10 @@ class CommandsRun(Record, dict=True):
             watched=frozenset(filter(None, [watched])),
         )
         before = plane.initial_state(cluster.snapshot)
+        quotas = cluster.snapshot.all(ResourceQuota).values()
+        if watched in before.store.workloads and any(q.namespace == pod.namespace for q in quotas):
+            # The commands may free the quota by deleting pods, which wakes no other controller.
+            scenario = replace(scenario, later=(Resync(watched),))
         if watched and is_one_per_node(pod) and len(cluster.nodes) > chance.MAX_NODES_FOR_SAMPLING:
             # This rollout would go through every node. The trial of the edits ends early too.
             completion = CertainCompletion(watched)

@@ -105,6 +105,18 @@ class Apply(Step):
                 world.delete(live.key, why=Deleted.OLD_AND_NOT_READY.of())
 
 
+class Resync(Step):
+    """Let a workload's controllers try again, as they do after a refusal from before the start."""
+
+    owner: Owner
+
+    def perform(self, simulation: Simulation) -> None:
+        world = simulation.world
+        for owner in world.store.with_replica_sets(self.owner):
+            world.dirty[owner] = None
+        simulation.run(None)
+
+
 class MarkNew(Step):
     """Treat workloads as just created. A Job then creates all its pods, and not only lost ones."""
 

@@ -69,13 +69,14 @@ def test_pods_that_then_fit_no_node_get_a_node_and_not_a_priority():
     assert "raise-priority" not in card.mentioned
 
 
-def test_only_tested_repair_is_shown_with_its_harm_and_not_again_untested():
+def test_quota_that_leads_to_evictions_is_raised_with_a_node_and_not_untested():
     web = deployment("web", "1", "n1", "", priority=9)[:3]
     full = [node("n1", "4"), *deployment("batch", "3", "n1")]
 
     card = why([*full, quota({"requests.cpu": "4"}), *web])
 
-    assert "evicts the only pod of Deployment batch" in card.fix("raise-quota").text
+    assert card.shown[0].codes == "add-node+raise-quota"
+    assert "evicts the only pod of Deployment batch" in card.detail("raise-quota").text
     assert not [fix for fix in card.fixes if "not simulated" in fix.text]
 
 

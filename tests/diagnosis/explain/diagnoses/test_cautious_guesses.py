@@ -4,9 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.diagnosis.explain.diagnoses.scheduler.other_schedulers import (
-    _likely_intended_scheduler,
-)
+from kschedx.model.cluster.scheduler_names import _similar_name
 from kschedx.model.ecosystem.schedulers import WELL_KNOWN
 from tests.diagnosis.explain.cards import parts_of
 from tests.questions import QUESTIONS, ask
@@ -26,7 +24,7 @@ from tests.questions import QUESTIONS, ask
     ],
 )
 def test_only_a_near_miss_of_a_well_known_scheduler_is_a_typo(name: str, meant: str) -> None:
-    assert _likely_intended_scheduler(name, WELL_KNOWN) == meant
+    assert _similar_name(name, WELL_KNOWN) == meant
 
 
 @pytest.mark.parametrize(

@@ -120,7 +120,10 @@ def test_a_replayed_statement_has_a_replay_and_needs_no_event(part: int) -> None
             for each in report["admissions"]
             if each["replayedWith"] or each["fitsNodes"] is not None
         ]
-        founded = replayed({"explanations": pods, "admissions": admissions})
+        # The next pod of a workload is replayed to find the obstacles behind a refusal.
+        workloads = filter(None, [report["workload"]])
+        workloads = [each for each in workloads if (each["diagnosis"] or {}).get("obstacles")]
+        founded = replayed({"explanations": pods, "admissions": admissions, "workloads": workloads})
         if case.of_kind("Event"):
             objects = [item for item in case.items if item["kind"] != "Event"]
             silent = case._replace(items=objects).report()
