@@ -66,7 +66,7 @@ def advise(search: FixSearch) -> Fixes:
     proposed = list(search.propose(review))
     promising = [fix for fix in proposed if not fix.harm and review.is_worth_simulating(fix)]
     if any(obstacle.missing_object for obstacle in search.problem.obstacles[1:]):
-        from kschedx.advice.missing_objects import with_missing_objects  # rarely needed
+        from kschedx.advice.trials.missing_objects import with_missing_objects  # rarely needed
 
         promising = [with_missing_objects(fix, search.problem) for fix in promising]
     accepted = review.apply_rules(fix.context.deliver(fix) for fix in promising)

@@ -157,7 +157,7 @@ class GoalSearch(RiskOfChange):
         obstacles = self.risk.obstacles
         if proposed.scenario or not any(each.missing_object for each in obstacles[1:]):
             return proposed
-        from kschedx.advice.missing_objects import edits_for_missing_objects  # rarely needed
+        from kschedx.advice.trials.missing_objects import edits_for_missing_objects  # rarely needed
 
         edits = proposed.edits
         more = edits_for_missing_objects(

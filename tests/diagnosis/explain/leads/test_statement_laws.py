@@ -121,9 +121,9 @@ def test_a_replayed_statement_has_a_replay_and_needs_no_event(part: int) -> None
             if each["replayedWith"] or each["fitsNodes"] is not None
         ]
         # The next pod of a workload is replayed to find the obstacles behind a refusal.
-        workloads = filter(None, [report["workload"]])
-        workloads = [each for each in workloads if (each["diagnosis"] or {}).get("obstacles")]
-        founded = replayed({"explanations": pods, "admissions": admissions, "workloads": workloads})
+        workload = report["workload"]
+        workload = workload if workload and workload["diagnosis"]["obstacles"][1:] else None
+        founded = replayed({"explanations": pods, "admissions": admissions, "workload": workload})
         if case.of_kind("Event"):
             objects = [item for item in case.items if item["kind"] != "Event"]
             silent = case._replace(items=objects).report()
