@@ -26,7 +26,7 @@ from kschedx.diagnosis.explain.situation import LACKS_A_NODE
 from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.ownership import job_of_pod, pods_of
+from kschedx.model.cluster.ownership import job_of_pod
 from kschedx.model.cluster.pod_creation import SecurityRefusal
 from kschedx.model.cluster.revisions import template_of_revision
 from kschedx.model.cluster.template_parts import TemplateChange
@@ -84,7 +84,7 @@ class ObstacleSearch(Record, dict=True):
         workload = evidence.template_owner or job_of_pod(evidence.pod, snapshot)
         if not isinstance(workload, Workload) or len(workload.templates) != 1:
             return None
-        outdated = outdated_pod_keys(workload, pods_of(snapshot, workload), snapshot)
+        outdated = outdated_pod_keys(workload, [evidence.pod], snapshot)
         return None if evidence.pod.key in outdated else workload
 
     @cached_property

@@ -66,7 +66,9 @@ def find_obstacles(
             condition = "apart from that"
 
         stage = found.stage
-        remaining = (h for each in stages[stages.index(stage) :] for h in trial.hindrances(each))
+        # A pod has one obstacle at a time in scheduling, whose key is that stage.
+        open_stages = (each for each in stages[stages.index(stage) :] if each not in assumed_gone)
+        remaining = (hindrance for each in open_stages for hindrance in trial.hindrances(each))
         found = next((each for each in remaining if each.key not in assumed_gone), None)
         if found is not None and found.stage is not stage:
             condition = _ONCE_PASSED[stage]
