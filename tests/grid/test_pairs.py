@@ -71,6 +71,7 @@ def test_card_names_both_faults_and_its_first_fix_cures_both(name, command, tmp_
         assert re.search(WITH_CONFIG[fault].cause, opening)
         assert re.search(f"{cure}|ports", fixes[0])
     assert "(simulated)" in fixes[0]
+    assert command == "try" or re.search("Run (kubectl|printf)", fixes[0])
     assert not re.search(r"more parts? of the change|512Gi memory allocatable", head + str(fixes))
 
 

@@ -228,6 +228,8 @@ def repeats_other_fix(candidate: Fix, problem: Problem, others: Sequence[Fix]) -
     earlier one.
     """
     workload = problem.workload
+    if workload is not None and _repeats_way_back(candidate, workload, others):
+        return True
     is_guess = _guesses_request(candidate)
     if workload is None or not (is_guess or PutFieldsBack.code in candidate.codes):
         return False
@@ -245,6 +247,20 @@ def repeats_other_fix(candidate: Fix, problem: Problem, others: Sequence[Fix]) -
         ):
             return True
     return False
+
+
+def _repeats_way_back(candidate: Fix, workload: Workload, others: Sequence[Fix]) -> bool:
+    """Return whether the candidate arrives at the spec that taking back all culprits gives."""
+    ways_back = [other for other in others if other.codes == (PutPartsBack.code,)]
+    if (
+        not ways_back
+        or PutPartsBack.code in candidate.codes
+        or not _are_all_pod_edits(candidate.edits)
+    ):
+        return False
+    spec = _template_after(candidate.edits, workload).spec
+    working = (other for other in ways_back if other.solves_problem and not other.rule)
+    return any(_template_after(other.edits, workload).spec == spec for other in working)
 
 
 def _guesses_request(fix: Fix) -> bool:

@@ -207,7 +207,9 @@ class WorkloadSearch(FixSearch):
 
 
 def _new_pod_of(workload: Workload) -> Pod:
-    return pod_from_template(workload.template, workload, workload.name, {}, "")
+    pod = pod_from_template(workload.template, workload, workload.name, {}, "")
+    # Only a pod with a uid gets the commands that patch or recreate its Job.
+    return replace(pod, metadata=replace(pod.metadata, uid=workload.metadata.uid))
 
 
 def _job_if_cron_job(item: Object, snapshot: Snapshot) -> Object:

@@ -232,8 +232,13 @@ class OutcomeSimulator:
         # The trial of the edits also lets other waiting pods come first, or last.
         if not of_edits.reaches_goal and (outcome.reaches_goal or of_edits.may_fail):
             return None
+        # `try` does not blame the commands for the victims of a pod that waits already.
+        unlisted = {lost.workload for lost in outcome.evictions}
+        unlisted -= {effect.workload for effect in outcome.effects}
+        earlier = (effect for effect in of_edits.effects if effect.workload in unlisted)
         return replace(
             outcome,
+            effects=(*earlier, *outcome.effects),
             # The run does not tell these pods from those that get a node anyway.
             others_placed=tuple(filter(run.gets_node, of_edits.others_placed)),
             replaces_pods=of_edits.replaces_pods,
