@@ -134,6 +134,12 @@ class Fixes(Record):
 def fix_by_number(fixes: Sequence[Fix], number: int) -> Fix:
     """Return the fix with this number, counted from 1. Raise KschedxError if there is none."""
     if number > len(fixes):
-        available = f"{len(fixes)} {inflect(len(fixes), 'fix', 'fixes')}"
-        raise KschedxError("no-such-fix", f"there is no fix {number}, only {available}")
+        count = f"{len(fixes)} {inflect(len(fixes), 'fix', 'fixes')}"
+        available = f"only {count}" if fixes else "no fixes"
+        raise KschedxError(
+            "no-such-fix",
+            f"there is no fix {number}: the answer has {available}",
+            hint="run it without --fix to see the answer. Each run searches anew, so the fixes "
+            "change if the cluster or the options do",
+        )
     return fixes[number - 1]

@@ -12,9 +12,10 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 
 from kschedx.answers.limited import with_work_limit
+from kschedx.answers.requested_change import RequestedChange, apply_requested_change
 from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.answers.upgrade import NO_NEW_PODS, UpgradeOptions, describe_timing, simulate_upgrade
-from kschedx.answers.upgrade_target import RequestedChange, apply_requested_change, find_workload
+from kschedx.answers.upgrade_target import find_workload
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import OnProgress, format_count, no_progress

@@ -6,10 +6,14 @@ workload that has rollouts. `NamedPods` is the `Rollable` that stands for the po
 resource, and its `members` are their direct owners, usually StatefulSets.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from functools import partial
 
-from kschedx.advice.searches.refusal_message import refusal_message
+from kschedx.answers.requested_change import (
+    RequestedChange,
+    apply_edits_or_restart,
+    apply_requested_change,
+)
 from kschedx.answers.resource_pods import find_resource
 from kschedx.answers.setup import Setup
 from kschedx.answers.targets import find_pod_or_workload_of_kind
@@ -19,23 +23,14 @@ from kschedx.answers.upgrade_manifests import SelectedWorkload, simulate_manifes
 from kschedx.base.errors import KschedxError, UsageError
 from kschedx.base.record import Record, replace
 from kschedx.base.similar import closest_names, did_you_mean
-from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.changes.deploy.operated.pod_sets import custom_resources_in
 from kschedx.changes.scenarios.rollout.change import (
-    default_change,
     rollables,
-    with_image,
-    with_replicas,
-    with_requests,
 )
-from kschedx.model.api.json_patch import as_document
-from kschedx.model.api.pod import Pod, PodTemplate
+from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.named_pods import NamedPods
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.statefulset import StatefulSet
-from kschedx.model.cluster.operated.places import ResourcePart
-from kschedx.model.cluster.operated.pod_requests import raised_limits, refused_request
-from kschedx.model.cluster.operated.pod_sets import with_value
 from kschedx.model.cluster.operators import OperatorResource, operator_of_pod
 from kschedx.model.cluster.ownership import (
     describe_unread_kind,
@@ -44,13 +39,11 @@ from kschedx.model.cluster.ownership import (
     workload_named_by_label,
 )
 from kschedx.model.cluster.references import ObjectName
-from kschedx.model.ecosystem.compared_operators import COMPARED_OPERATORS
 from kschedx.model.ecosystem.custom_resources import pod_making_kind
 from kschedx.model.ecosystem.operators import NO_SCALE_DOWN, OWNER_KINDS
-from kschedx.model.ecosystem.owner_kind import RESOURCES
 from kschedx.model.ecosystem.pod_replacement import PARENT_RESOURCES, REPLACEMENTS
 from kschedx.model.snapshot.bare_names import full_name, matches_by_name
-from kschedx.model.snapshot.custom_resources import TYPES, CustomResource
+from kschedx.model.snapshot.custom_resources import CustomResource
 from kschedx.model.snapshot.kinds import (
     OPERATOR_KINDS,
     ROLLABLE_KINDS,
@@ -63,28 +56,6 @@ from kschedx.output.reports.settled import Settled
 from kschedx.output.reports.upgrade import CANNOT_SIMULATE, RolloutList, RolloutReport
 from kschedx.replay.apiserver.write import Write
 from kschedx.replay.simulate.named_pods import MAX_SET_SIZE, derive_operator_workloads
-
-
-class RequestedChange(Record):
-    """The change to a workload that the user wants to simulate.
-
-    An empty change means the rollout that is under way, or else a restart.
-    """
-
-    images: Sequence[tuple[str, str]] = ()
-    """New images as (container name, image) pairs.
-
-    The container name may be empty if the pod has only one container.
-    """
-    requests: Sequence[tuple[str, Mapping[str, str]]] = ()
-    """New resource requests as (container, requests) pairs."""
-    replicas: int | None = None
-    to: ManifestChange | None = None
-    """The new manifests from --to, and the previous manifests from --base."""
-
-    @property
-    def has_edits(self) -> bool:
-        return bool(self.images or self.requests) or self.replicas is not None
 
 
 def find_workload(snapshot: Snapshot, target: str, namespace: str | None) -> Rollable:
@@ -129,69 +100,6 @@ def find_workload(snapshot: Snapshot, target: str, namespace: str | None) -> Rol
         f"no {ROLLABLE_KINDS} {target}",
         hint=f"similar names: {', '.join(similar)}" if similar else f"there are {len(workloads)}",
     )
-
-
-def apply_requested_change(item: Rollable, change: RequestedChange, snapshot: Snapshot) -> Rollable:
-    """Return the workload with the requested images, requests and replicas.
-
-    Raises KschedxError for a change that does not apply to the workload.
-    """
-    if item.not_simulated:
-        # The answer will say that the workload is not simulated. It may have no template to change.
-        return item
-    before = item
-    for container, image in change.images:
-        item = with_image(item, container, image)
-    for container, requests in change.requests:
-        item = with_requests(item, container, requests)
-    if change.replicas is not None:
-        item = with_replicas(item, change.replicas)
-    refusals = list(item.validate_update(before, (), ()))
-    if (
-        isinstance(item, NamedPods)
-        and change.requests
-        and (resource := _build_changed_resource(item, snapshot))
-    ):
-        # An operator may reject the new requests in its webhook, or raise the limits to match them.
-        if refusal := refused_request(resource):
-            refusals.append(refusal)
-        if resource.additions.raises_limits:
-            item = item.with_each_template(_raise_limits)
-    if refusals:
-        message = f"{ObjectName.of(item)}: {refusal_message(refusals[0])}"
-        raise KschedxError("immutable-field", message)
-    return item
-
-
-def _build_changed_resource(item: NamedPods, snapshot: Snapshot) -> ResourcePart | None:
-    """Return the custom resource of `item`, with the requests and limits of its main container.
-
-    Return None if the resource describes several sets of pods, if the main container is unknown, or
-    if kschedx's model of this operator was not compared with the real operator.
-    """
-    group_and_kind = (item.group, item.resource_kind)
-    containers = item.template.spec.containers
-    main = next((container for container in containers if container.name == item.container), None)
-    if (
-        group_and_kind not in COMPARED_OPERATORS
-        or OWNER_KINDS[group_and_kind].parts
-        or main is None
-    ):
-        return None
-    stored = snapshot.custom_resource(*group_and_kind, item.namespace, item.name)
-    path = OWNER_KINDS[group_and_kind].read_paths[RESOURCES]
-    spec = with_value(stored.spec if stored else {}, path, as_document(main.resources))
-    return ResourcePart(TYPES[group_and_kind](metadata=item.metadata, spec=spec))
-
-
-def _raise_limits(template: PodTemplate) -> PodTemplate:
-    """Return the template with each limit that is below its request raised to that request."""
-    containers = []
-    for container in template.spec.containers:
-        stated = container.resources
-        limits = {**stated.limits, **raised_limits(stated.requests, stated.limits)}
-        containers.append(replace(container, resources=replace(stated, limits=limits)))
-    return replace(template, spec=replace(template.spec, containers=tuple(containers)))
 
 
 class _OperatedTarget(Record):
@@ -439,18 +347,6 @@ def _resolve_if_operated(
     return _find_operator_of_stateful_set(snapshot, item) if change.replicas is None else None
 
 
-def _apply_edits_or_restart(
-    item: Rollable, change: RequestedChange, snapshot: Snapshot
-) -> Rollable:
-    """Return the workload with the requested edits.
-
-    Without edits, return it as it is if a rollout is under way, and else restarted.
-    """
-    if change.has_edits:
-        return apply_requested_change(item, change, snapshot)
-    return default_change(item, snapshot)
-
-
 def _simulate_operated(
     operated: _OperatedTarget,
     change: RequestedChange,
@@ -460,7 +356,7 @@ def _simulate_operated(
 ) -> RolloutReport | RolloutList:
     """Simulate how an operator rolls out the change, and report under the name of `operated`."""
     if change.replicas is None:
-        item = _apply_edits_or_restart(operated.item, change, snapshot)
+        item = apply_edits_or_restart(operated.item, change, snapshot)
     else:
         item = operated.scaled_to(change.replicas, snapshot)
         owner_kind = OWNER_KINDS.get((operated.item.group, operated.item.resource_kind))
@@ -490,7 +386,7 @@ def simulate_change(
     """
     name, namespace = workload
     edit = (
-        partial(_apply_edits_or_restart, change=change, snapshot=snapshot)
+        partial(apply_edits_or_restart, change=change, snapshot=snapshot)
         if change.has_edits
         else None
     )
@@ -531,7 +427,7 @@ def simulate_change(
         return simulate_manifests(snapshot, setup, change.to, SelectedWorkload(old, edit), options)
 
     assert old is not None
-    new = _apply_edits_or_restart(old, change, snapshot)
+    new = apply_edits_or_restart(old, change, snapshot)
     if snapshot.dry_runs is not None:  # With --dry-run=server, the real API server has a say.
         from kschedx.answers.written_objects import with_dry_run_result
 
@@ -564,7 +460,7 @@ def writes_of_change(
     name, namespace = workload
     try:
         old = find_workload(snapshot, name or "", namespace)
-        return [write_of_edit(old, _apply_edits_or_restart(old, change, snapshot), snapshot, setup)]
+        return [write_of_edit(old, apply_edits_or_restart(old, change, snapshot), snapshot, setup)]
     except KschedxError:
         # Either `simulate_change` will report this error, or the target is an operator's resource.
         return ()

@@ -38,6 +38,23 @@ _SIMULATED_CHANGES: Final = {
 
 The user's arguments are not carried over into the suggestion.
 """
+_INTENDED_OPTIONS: Final = {
+    "--cpu": ("--requests cpu=AMOUNT",),
+    **dict.fromkeys(("--memory", "--mem"), ("--requests memory=AMOUNT",)),
+    "--resources": ("--requests cpu=2,memory=4Gi, and --limits",),
+    **dict.fromkeys(
+        ("--container", "--containers", "-c"),
+        ("--requests CONTAINER:cpu=2, or --image CONTAINER=IMAGE",),
+    ),
+    "--tag": ("--image IMAGE:TAG",),
+    "--scale": ("--replicas N",),
+    "--pool": ("--nodes POOL", "--selector LABEL=POOL"),
+    "--format": ("--output FORMAT",),
+    "--json": ("--output json",),
+    "--yaml": ("--output yaml",),
+    "--all-fixes": ("--details",),
+}
+"""For options that people try: what to type instead, if the command has that option."""
 _WATCH_OPTIONS: Final = ("-w", "--watch")
 _OUTPUT_OPTIONS: Final = ("-o", "--output")
 _FIELD_FORMATS: Final = ("name", "jsonpath", "custom-columns", "go-template", "template")
@@ -135,7 +152,28 @@ def option_hint(message: str, arguments: Sequence[str], options: Collection[str]
             if arguments[0] == "why":
                 jq_command = "jq -r '.explanations[].pods[] | .namespace + \"/\" + .name'"
             return f"pick fields from the JSON: -o json | {jq_command}"
+    if message.startswith("No such option"):
+        return _unknown_option_hint(refused, options)
     return ""
+
+
+def _unknown_option_hint(unknown: str, options: Collection[str]) -> str:
+    """Return the option that does the job of an unknown one, or that it misspells; else ""."""
+    from kschedx.base.similar import did_you_mean, likely_intended_name
+
+    for example in _INTENDED_OPTIONS.get(unknown, ()):
+        if example.split()[0] in options:
+            return f"use {example}"
+    if not unknown.startswith("--"):
+        return ""
+    long_options = [name for name in options if name.startswith("--")]
+    if misspelled := likely_intended_name(unknown, long_options):
+        return did_you_mean([misspelled])
+    # The user may have shortened an option, or lengthened it as in --priority-class-name.
+    related = [
+        name for name in long_options if name.startswith(unknown) or unknown.startswith(f"{name}-")
+    ]
+    return did_you_mean(related)
 
 
 def no_manifests_error(filenames: Sequence[str]) -> UsageError:

@@ -289,6 +289,8 @@ def _report_usage_error(error: typer.TyperException, arguments: Sequence[str]) -
     command = "kschedx" if context is None else context.command_path
     message = error.format_message().rstrip(".").replace(": Value error, ", ": ")
     options = [name for param in context.command.params for name in param.opts] if context else []
+    # typer's own suggestions only share some letters with the option, as --prune does with --cpu.
+    message = message.partition(" (Possible options:")[0]
     hint = option_hint(message, arguments, options) or f"see {command} --help"
     if "unexpected extra argument" in message:
         hint = f"write a kind and a name as one word, such as pod/api-7, and files after -f; {hint}"

@@ -25,11 +25,12 @@ from kschedx.answers.failure import FailurePlan, selects_zone, simulate_failure
 from kschedx.answers.maximum import RequestedMaximum, find_maximum
 from kschedx.answers.pod_groups import why_group_or_queue
 from kschedx.answers.preempt import PreemptQuestion, preempt
+from kschedx.answers.requested_change import RequestedChange
 from kschedx.answers.script import try_script
 from kschedx.answers.setup import Setup
 from kschedx.answers.upgrade import UpgradeOptions
 from kschedx.answers.upgrade_list import simulate_all
-from kschedx.answers.upgrade_target import RequestedChange, simulate_change, writes_of_change
+from kschedx.answers.upgrade_target import simulate_change, writes_of_change
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.answers.written_objects import writes_of_manifests, writes_of_script
 from kschedx.base.errors import KschedxError
@@ -58,7 +59,7 @@ from kschedx.cli.reading import RequiredInput, apply_what_if_changes, require_no
 from kschedx.cli.rereading import Rereader
 from kschedx.cli.script_programs import ScriptPrograms
 from kschedx.cli.simulate_drain import resolve_node_names
-from kschedx.cli.simulate_upgrade import parse_image, parse_requests
+from kschedx.cli.workload_edits import WorkloadEdits
 from kschedx.model.api.meta import DEFAULT_NAMESPACE
 from kschedx.model.api.selectors import parse_selector_text
 from kschedx.model.cluster.clock import Timing
@@ -223,7 +224,12 @@ class Tools:
             str | None,
             Field(description="New requests of a container, such as main:cpu=2,memory=4Gi."),
         ] = None,
+        limits: Annotated[str | None, Field(description="New limits, like requests.")] = None,
         replicas: Annotated[int | None, Field(description="New number of replicas.", ge=0)] = None,
+        priority_class: Annotated[str | None, Field(description="New PriorityClass.")] = None,
+        partition: Annotated[
+            int | None, Field(description="New partition of a StatefulSet.", ge=0, lt=2**31)
+        ] = None,
         manifests: Manifests = "",
         base: BaseManifests = "",
         proof: Proof = None,
@@ -235,18 +241,22 @@ class Tools:
 
         Without a change, the workload is restarted.
         """
+        edits = WorkloadEdits(
+            image=None if image is None else [image],
+            requests=None if requests is None else [requests],
+            limits=None if limits is None else [limits],
+            replicas=None if replicas is None else str(replicas),
+            priority_class=priority_class,
+            partition=partition,
+        )
 
         def ask(snapshot: Snapshot, setup: Setup) -> BriefReport:
             if workload is None and not manifests:
-                if (image, requests, replicas) != (None, None, None):
+                if edits != WorkloadEdits():
                     raise KschedxError("no-workload", "a change needs a workload")
                 return simulate_all(snapshot, setup, UpgradeOptions(), namespace)
-            change = RequestedChange(
-                images=[parse_image(image)] if image is not None else (),
-                requests=[parse_requests(requests)] if requests is not None else (),
-                replicas=replicas,
-                to=_parse_change(manifests, base, namespace, snapshot) if manifests else None,
-            )
+            to = _parse_change(manifests, base, namespace, snapshot) if manifests else None
+            change = replace(edits.parse(), to=to)
             # This contacts the API server only with --dry-run=server or --read-keys.
             snapshot = self._cluster.query_server(
                 snapshot, lambda s: writes_of_change(s, setup, (workload, namespace), change)
@@ -255,7 +265,7 @@ class Tools:
                 snapshot, setup, (workload, namespace), change, UpgradeOptions(policies=False)
             )
 
-        key = ("simulate_upgrade", workload, namespace, image, requests, replicas, manifests, base)
+        key = ("simulate_upgrade", workload, namespace, repr(edits), manifests, base)
         return self._answer(
             key, proof, ask, _WhatIf(with_objects, without_objects, add_nodes, namespace)
         )

@@ -14,11 +14,12 @@ import enum
 import functools
 import re
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Annotated, Final, NamedTuple
+from typing import TYPE_CHECKING, Annotated, NamedTuple
 
 import typer
 
 from kschedx.base.errors import UsageError
+from kschedx.base.record import replace
 from kschedx.cli.completion import complete_workload
 from kschedx.cli.kubectl_options import hidden_option
 from kschedx.cli.live_cluster import LiveCluster
@@ -52,6 +53,7 @@ from kschedx.cli.simulation_output import (
     parse_strictness,
     parse_timing,
 )
+from kschedx.cli.workload_edits import MAX, WorkloadEdits, change_option, contradiction
 
 if TYPE_CHECKING:
     from kschedx.answers.maximum import RequestedMaximum
@@ -59,12 +61,8 @@ if TYPE_CHECKING:
     from kschedx.model.cluster.clock import Timing
     from kschedx.output.reports.upgrade import RolloutList, RolloutReport
 
-MAX: Final = "max"
-"""The word that a user writes instead of a number to ask for the largest value that works."""
-_MAX_REQUESTS: Final = (f"cpu={MAX}", f"memory={MAX}")
-"""The items of --requests that ask for the largest request that works."""
-_change_option = functools.partial(typer.Option, rich_help_panel="Change options")
-_node_option = functools.partial(typer.Option, rich_help_panel="Node options")
+_rollout_option = functools.partial(typer.Option, rich_help_panel="Rollouts: how to simulate")
+_node_option = functools.partial(typer.Option, rich_help_panel="Node upgrades")
 _simulation_option = functools.partial(typer.Option, rich_help_panel="Simulation options")
 
 
@@ -84,7 +82,7 @@ class NodeUpgrade(NamedTuple):
         _node_option(
             "--nodes",
             metavar="SELECTOR",
-            help="Upgrade the nodes with these labels, of this pool, or all. Can be repeated.",
+            help="Replace the nodes with these labels, of this pool, or all. Repeatable.",
         ),
     ] = None
     like: Annotated[
@@ -99,7 +97,7 @@ class NodeUpgrade(NamedTuple):
         _node_option(
             "--surge",
             metavar="N",
-            help="Add so many new nodes before an old one goes, or a percentage such as 33%.",
+            help="How many new nodes are added before an old one goes, such as 2 or 33%.",
         ),
     ] = None
     max_unavailable: Annotated[
@@ -147,43 +145,21 @@ def simulate_upgrade(
         ),
     ] = None,
     *,
-    image: Annotated[
-        list[str] | None,
-        _change_option(
-            "--image",
-            metavar="[CONTAINER=]IMAGE",
-            help="Set the image of a container. Repeatable.",
-        ),
-    ] = None,
-    requests: Annotated[
-        list[str] | None,
-        _change_option(
-            "--requests",
-            metavar="[CONTAINER:]REQUESTS",
-            help="Set the requests of a container, such as main:cpu=2,memory=4Gi or "
-            "cpu=max. Repeatable.",
-        ),
-    ] = None,
-    replicas: Annotated[
-        str | None,
-        _change_option(
-            "--replicas", metavar="N", help="Set the number of replicas, or find the most with max."
-        ),
-    ] = None,
+    edits: WorkloadEdits,
     to: Annotated[
         str | None,
-        _change_option(
+        change_option(
             "--to",
             metavar="PATH",
             help=(
-                "Apply this manifest, as kubectl apply or helm upgrade does, "
-                "with all workloads in it."
+                "Apply these manifests. All their workloads roll out together, "
+                "as with kubectl apply or helm upgrade."
             ),
         ),
     ] = None,
     base: Annotated[
         list[str] | None,
-        _change_option(
+        change_option(
             "--base",
             metavar="PATH",
             help="The manifests that were applied last: what --to no longer has is removed. "
@@ -191,39 +167,37 @@ def simulate_upgrade(
         ),
     ] = None,
     prune: Annotated[
-        bool | None, _change_option("--prune/--no-prune", help=PRUNE_HELP, show_default=False)
+        bool | None, change_option("--prune/--no-prune", help=PRUNE_HELP, show_default=False)
     ] = None,
     every: Annotated[
         bool,
-        _change_option(
-            "--all", help="Simulate a rollout of each workload in turn, and show one line for each."
-        ),
+        _rollout_option("--all", help="Restart each workload in turn, with one line for each."),
     ] = False,
     never_ready: Annotated[
         bool,
-        _change_option(
+        _rollout_option(
             "--never-ready",
             help="Assume that the new pods never become ready, and check whether a rollback works.",
         ),
     ] = False,
+    no_new_pods: Annotated[
+        bool,
+        _rollout_option(
+            "--no-new-pods", help="Ignore pods that might be created during the rollout."
+        ),
+    ] = False,
+    order: Annotated[
+        Order,
+        _rollout_option("--order", help="Which order of simultaneous events to try."),
+    ] = Order.BOTH,
     node_upgrade: NodeUpgrade,
     no_fixes: Annotated[
         bool, _simulation_option("--no-fixes", help="Do not search for fixes.")
     ] = False,
     fix: FixNumber = None,
-    no_new_pods: Annotated[
-        bool,
-        _simulation_option(
-            "--no-new-pods", help="Ignore pods that might be created during the rollout."
-        ),
-    ] = False,
     # These are older spellings of --no-fixes and --no-new-pods, which scripts may still use.
     no_remedies: Annotated[bool, hidden_option("--no-remedies")] = False,
     no_arrivals: Annotated[bool, hidden_option("--no-arrivals")] = False,
-    order: Annotated[
-        Order,
-        _simulation_option("--order", help="Which order of simultaneous events to try."),
-    ] = Order.BOTH,
     stop_seconds: StopSeconds = None,
     start_seconds: StartSeconds = 10,
     sources: Sources,
@@ -239,15 +213,14 @@ def simulate_upgrade(
 ) -> int:
     """Check whether a rollout or node upgrade gets stuck.
 
-    Replays the controllers, the kubelets and the scheduler step by step, together with the pods
-    that wait for free resources. Without a change option, a rollout that is under way is continued;
-    otherwise the workload is restarted, as with kubectl rollout restart. Exits with code 1 if the
-    rollout gets stuck in any order of events.
+    For a rollout, name a workload and its change. Without a change, a rollout under way goes on,
+    or the workload is restarted. For a node upgrade, use --nodes. Exits with code 1 if it gets
+    stuck in any order of events.
 
     Examples:
       kschedx simulate-upgrade sts/db
       kschedx simulate-upgrade deploy/web --image web=web:2
-      kschedx simulate-upgrade cluster/pg --requests cpu=4
+      kschedx simulate-upgrade sts/db --requests memory=8Gi --limits memory=8Gi
       kschedx simulate-upgrade deploy/web --replicas max
       kschedx simulate-upgrade --to new.yaml --base old.yaml
       kschedx simulate-upgrade --all -n prod -f cluster.json
@@ -261,38 +234,37 @@ def simulate_upgrade(
     )
     report_output.validate(no_fixes=no_fixes)
     if to is None and (base or prune is not None):
-        raise _contradiction("--base, --prune and --no-prune need --to")
-    seeks_maximum = replicas == MAX or any(f"={MAX}" in text for text in requests or ())
+        raise contradiction("--base, --prune and --no-prune need --to")
+    seeks_maximum = edits.seeks_maximum
     asking.refuse_together_with(
         {"-f": sources.filenames, "--all": every, "--nodes": node_upgrade.nodes, MAX: seeks_maximum}
     )
-    has_changes = bool(image or requests or to or replicas is not None)
+    has_changes = bool(to) or edits != WorkloadEdits()
     if node_upgrade.nodes is not None:
         if every or target is not None or has_changes:
-            raise _contradiction("--nodes cannot be used with a workload or a change")
+            raise contradiction("--nodes cannot be used with a workload or a change")
         if never_ready or no_new_pods or order is not Order.BOTH:
-            raise _contradiction("--never-ready, --no-new-pods and --order are not for --nodes")
+            raise contradiction("--never-ready, --no-new-pods and --order are not for --nodes")
         return _upgrade_nodes(
             node_upgrade, timing, sources, autoscaler, report_output, fixes=not no_fixes
         )
     if node_upgrade != NodeUpgrade():
-        raise _contradiction("--like, --surge, --max-unavailable and --allocatable need --nodes")
+        raise contradiction("--like, --surge, --max-unavailable and --allocatable need --nodes")
     _check_workload(target, to, every=every, has_changes=has_changes, fix=fix)
     namespace = None if all_namespaces else namespace
-    replica_count = parse_replicas(replicas)
     if seeks_maximum:
         if to is not None or never_ready or fix is not None or order is not Order.BOTH:
-            raise _contradiction(f"{MAX} cannot be used with --to, --never-ready, --order or --fix")
-        maximum = parse_maximum(image or (), requests or (), replicas)
+            raise contradiction(f"{MAX} cannot be used with --to, --never-ready, --order or --fix")
         return _find_maximum(
             target or "",
             namespace,
-            maximum,
+            edits.parse_maximum(),
             timing=timing,
             sources=sources,
             autoscaler=autoscaler,
             output=report_output,
         )
+    change = edits.parse()
     refuse_stdin_twice([to or "", *(base or ()), *(sources.filenames or ())])
     live = LiveCluster(sources)
     snapshot, setup = read_cluster_and_setup(
@@ -300,7 +272,7 @@ def simulate_upgrade(
     )
     from kschedx.answers.upgrade import UpgradeOptions
     from kschedx.answers.upgrade_list import simulate_all
-    from kschedx.answers.upgrade_target import RequestedChange, simulate_change, writes_of_change
+    from kschedx.answers.upgrade_target import simulate_change, writes_of_change
     from kschedx.cli.processes import map_in_processes
     from kschedx.output.reports.cards.upgrade import rollout_card
     from kschedx.output.reports.settled import ignore_unfinished
@@ -326,12 +298,10 @@ def simulate_upgrade(
             )
     else:
         default_namespace = namespace or snapshot.context_namespace
-        change = RequestedChange(
-            images=[parse_image(text) for text in image or ()],
-            requests=[parse_requests(text) for text in requests or ()],
-            replicas=replica_count,
-            to=_read_change(to, base, prune, default_namespace, sources=sources, display=display),
+        manifests = _read_change(
+            to, base, prune, default_namespace, sources=sources, display=display
         )
+        change = replace(change, to=manifests)
         # This contacts the API server only with --dry-run=server or --read-keys.
         snapshot = live.ask(
             asking,
@@ -402,94 +372,11 @@ def _check_workload(
 ) -> None:
     """Raise UsageError unless the options select either some workloads or all of them."""
     if every and (target is not None or has_changes):
-        raise _contradiction("--all cannot be used with a name or a change")
+        raise contradiction("--all cannot be used with a name or a change")
     if every and fix is not None:
-        raise _contradiction("--fix needs one workload, and cannot be used with --all")
+        raise contradiction("--fix needs one workload, and cannot be used with --all")
     if not every and target is None and to is None:
-        raise _contradiction("no workload: use KIND/NAME, --to PATH or --all")
-
-
-def _contradiction(problem: str) -> UsageError:
-    return UsageError("options-contradict", problem, hint="see kschedx simulate-upgrade --help")
-
-
-def parse_replicas(text: str | None) -> int | None:
-    """Parse --replicas. Return None if the option is absent or is "max". Raises UsageError."""
-    if text is not None and not re.fullmatch(rf"\+?[0-9]{{1,30}}|{MAX}", text):
-        problem = f"--replicas must be a number of at least 0, or {MAX}"
-        raise UsageError("usage", problem, hint="see kschedx simulate-upgrade --help")
-    return None if text is None or text == MAX else int(text)
-
-
-def parse_maximum(
-    images: Sequence[str], requests: Sequence[str], replicas: str | None
-) -> "RequestedMaximum":
-    """Parse the values of --image, --requests and --replicas, of which one has the word "max".
-
-    For example, "main:cpu=max,memory=4Gi" asks for the largest cpu request of the container "main"
-    if its memory request is 4Gi. Raises UsageError unless exactly one value is "max".
-    """
-    from kschedx.answers.maximum import RequestedMaximum
-    from kschedx.answers.upgrade_target import RequestedChange
-
-    # The (container, resource) of each value that is "max".
-    maximized = [("", "replicas")] if replicas == MAX else []
-    fixed_requests = []
-    for text in requests:
-        container, colon, amounts = text.rpartition(":")
-        fixed_amounts = []
-        for amount in amounts.split(","):
-            if amount in _MAX_REQUESTS:
-                maximized.append((container, amount.removesuffix(f"={MAX}")))
-            else:
-                fixed_amounts.append(amount)
-        if fixed_text := ",".join(fixed_amounts):
-            fixed_requests.append(parse_requests(f"{container}{colon}{fixed_text}"))
-    if len(maximized) != 1:
-        raise _contradiction(f"only one figure can be {MAX}")
-    container, resource = maximized[0]
-    new_images = [parse_image(text) for text in images]
-    change = RequestedChange(new_images, fixed_requests, parse_replicas(replicas))
-    return RequestedMaximum(change, container, resource)
-
-
-def parse_image(text: str) -> tuple[str, str]:
-    """Parse "[CONTAINER=]IMAGE" into the container, which may be empty, and the image.
-
-    Raises UsageError if the image is missing.
-    """
-    container, equals, image = text.partition("=")
-    if not equals:
-        container = ""
-        image = text
-    if not image:
-        raise UsageError("not-an-image", f"{text!r} has no image", hint="use CONTAINER=IMAGE")
-    return container, image
-
-
-def parse_requests(text: str) -> tuple[str, dict[str, str]]:
-    """Parse "main:cpu=2,memory=4Gi" into a container name and its requests. Raises UsageError.
-
-    The name is empty if the text has no colon.
-    """
-    from kschedx.model.api.quantity import QuantityError, to_milli
-
-    container, _, amounts = text.rpartition(":")
-    requests = {}
-    for amount in amounts.split(","):
-        resource, equals, quantity = amount.partition("=")
-        try:
-            is_valid_quantity = to_milli(quantity) >= 0
-        except QuantityError:
-            is_valid_quantity = False
-        if not (resource and equals and is_valid_quantity):
-            raise UsageError(
-                "not-requests",
-                f"{text!r} is not a list of requests",
-                hint="use CONTAINER:cpu=2,memory=4Gi",
-            )
-        requests[resource] = quantity
-    return container, requests
+        raise contradiction("no workload: use KIND/NAME, --to PATH or --all")
 
 
 def _upgrade_nodes(

@@ -30,7 +30,7 @@ EVERYDAY_OPTIONS: Final = {
     "why": ("--selector", "--node", "--with", "--exit-code"),
     "preempt": ("--priority-class", "--exit-code"),
     "score": ("--top",),
-    "simulate-upgrade": ("--image", "--requests", "--to", "--all", "--nodes"),
+    "simulate-upgrade": ("--image", "--requests", "--limits", "--to", "--all", "--nodes"),
     "simulate-drain": ("--selector", "--ignore-daemonsets", "--delete-emptydir-data", "--force"),
     "simulate-failure": ("--selector", "--each", "--out-of-service"),
     "try": ("--env", "--fail-on"),

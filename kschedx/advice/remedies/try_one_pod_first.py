@@ -31,10 +31,7 @@ def _set_partition(goal: GoalSearch) -> Iterator[Proposal]:
     ):
         return
     workload = stuck.item
-    updates_by_ordinal = (
-        workload.numbers_pods_in_sequence and workload.replaces_pods and not workload.recreates
-    )
-    if updates_by_ordinal and workload.replicas > 1:
+    if workload.takes_partition and workload.replicas > 1:
         yield (SetPartition(key_of(workload), workload.replicas - 1),)
 
 

@@ -1,4 +1,4 @@
-"""Changes a workload's image, requests or replicas, and describes how two versions differ.
+"""Changes a workload's template or replicas, and describes how two versions differ.
 
 Options such as `--image web=nginx:1.27` are turned into a changed copy of the workload, whose
 rollout is then simulated. `differences` gives phrases such as "replicas 3 -> 5" for the answer. A
@@ -135,6 +135,34 @@ def with_requests(item: Rollable, container: str, requests: Mapping[str, str]) -
         return replace(current, resources=replace(current.resources, requests=merged))
 
     return with_container(item, container, change)
+
+
+def with_limits(item: Rollable, container: str, limits: Mapping[str, str]) -> Rollable:
+    """Return the workload with these limits set on a container, keeping its other limits.
+
+    Raises KschedxError if the container does not exist.
+    """
+
+    def change(current: Container) -> Container:
+        merged = {**current.resources.limits, **limits}
+        return replace(current, resources=replace(current.resources, limits=merged))
+
+    return with_container(item, container, change)
+
+
+def with_priority_class(item: Rollable, name: str) -> Rollable:
+    """Return the workload with pods of this PriorityClass, or of none if `name` is empty."""
+
+    def change(template: PodTemplate) -> PodTemplate:
+        if template.spec.priority_class_name == name:
+            return template
+        # The API server fills in both fields from the class, and refuses any other value.
+        spec = replace(
+            template.spec, priority_class_name=name, priority=None, preemption_policy=None
+        )
+        return replace(template, spec=spec)
+
+    return item.with_each_template(change)
 
 
 def with_replicas(item: Rollable, replicas: int) -> Rollable:

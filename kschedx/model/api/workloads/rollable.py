@@ -133,6 +133,11 @@ class Rollable(Templated, frozen=True, kw_only=True):
         """Return how many pods may be unavailable in a rolling update, out of `pods` in total."""
         return self.replica_limits.max_unavailable if self.replica_limits else 1
 
+    @property
+    def takes_partition(self) -> bool:
+        """Whether its controller replaces pods by ordinal, so that `with_partition` applies."""
+        return self.numbers_pods_in_sequence and self.replaces_pods and not self.recreates
+
     def with_partition(self, partition: int) -> Self:
         """Return a copy with this partition. Kinds with `numbers_pods_in_sequence` implement it."""
         raise NotImplementedError
