@@ -35,6 +35,7 @@ from kschedx.changes.scenarios.rollout.change import (
 from kschedx.changes.scenarios.rollout.deadlock import DeadlockCause
 from kschedx.changes.scenarios.rollout.description import describe
 from kschedx.changes.scenarios.rollout.policies import compare_policies
+from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.diagnosis.rows.row import Row, in_label_order
 from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.rollable import Rollable, as_rollable
@@ -133,9 +134,9 @@ def simulate_upgrade(
     report = rollout_report(result, setup, options)
     if not options.fixes:
         return report
-    # If the rollout may get stuck, the search for fixes can add rows, so only the verdict is final.
-    may_get_stuck = report.outcome.finding
-    options.on_settled(report, Settled.VERDICT if may_get_stuck else Settled.ROWS)
+    # If the rollout may stop, the search for fixes can add rows, so only the verdict is final.
+    may_add_rows = report.outcome.finding or report.outcome is RolloutOutcome.HELD
+    options.on_settled(report, Settled.VERDICT if may_add_rows else Settled.ROWS)
     fixes = search_change_fixes(result, wants_all=options.all_fixes)
     fixes = fixes.with_diffs_of(manifests_in(options.writes))
     return rollout_with_fixes(report, result, fixes, options)
@@ -198,6 +199,8 @@ def rollout_with_fixes(
     default_run = describe(analysis.after_wait) if report.waits_outside else stuck.run
     runs = tuple(fixes.runs.get(fix.edits, default_run) for fix in fixes.items)
     report = replace(report, fixes=fixes.items, rejected_fixes=fixes.rejected, with_fixes=runs)
+    if fixes.later_obstacle:
+        report = replace(report, rows=in_label_order((*report.rows, fixes.later_obstacle)))
     may_get_stuck = report.outcome.finding
     if not may_get_stuck:
         return report
@@ -212,10 +215,6 @@ def rollout_with_fixes(
     check = checks.get(
         *get_arguments, look_for="the nodes of the old pods, and any that is not Ready"
     )
-    rows = list(report.rows)
-    if fixes.later_obstacle:
-        rows.append(fixes.later_obstacle)
-
     uses_main_scheduler = analysis.scheduler is stuck.worst.world.scheduler
     can_compare_policies = uses_main_scheduler and not report.needs_recovery
     compares_policies = options.policies and options.all_fixes and can_compare_policies
@@ -224,7 +223,6 @@ def rollout_with_fixes(
         searched=True,
         check=fixes.with_check_if_empty(check).check,
         already_pending=min(already_pending, default=""),
-        rows=in_label_order(rows),
         avoid=fixes.avoid,
         failed_edits=fixes.failed,
         policies=compare_policies(stuck, report.outcome) if compares_policies else (),

@@ -197,6 +197,8 @@ class Edit(Record):
     """Whether the edit completely removes one of the pod's placement rules."""
     needs_diff: ClassVar[bool] = False
     """Whether to always show the edit's YAML diff, because its text does not say what to write."""
+    follows_change: ClassVar[bool] = False
+    """Whether the edit is to be made after the user's change, and not before it."""
     changes_strategy: ClassVar[bool] = False
     """Whether the edit changes how many pods a rollout may stop at a time."""
     in_custom_resource: ClassVar[bool] = False

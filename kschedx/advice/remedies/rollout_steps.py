@@ -21,7 +21,6 @@ from kschedx.advice.wording.fixes import wording_for
 from kschedx.base.words import inflect, join_few_names
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.printed_commands import delete_command, kschedx, kubectl
 from kschedx.replay.simulate.change import waits_for_deletion
@@ -95,26 +94,19 @@ def _deletion_steps(rollout: StuckRollout) -> Iterator[ManualStep]:
 def _steps_for_stuck_pod(stuck: StuckRollout) -> Iterator[ManualStep]:
     """Yield advice for a rollout that no simulated change lets continue."""
     if dead_nodes := stuck.worst.on_dead_nodes:
-        yield _step_for_dead_nodes(stuck, dead_nodes)
+        yield _step_for_dead_nodes(dead_nodes)
     elif failing_pods := _failing_pods(stuck):
         action = f"Find out why {failing_pods[0].pod.name} is not Ready"
         yield reading_step(action, kschedx("why", failing_pods[0].key))
 
 
-def _step_for_dead_nodes(stuck: StuckRollout, nodes: Sequence[str]) -> ManualStep:
+def _step_for_dead_nodes(nodes: Sequence[str]) -> ManualStep:
     """Return the step for a rollout that waits for pods on nodes whose kubelets do not respond."""
-    notes: tuple[Row, ...] = ()
-    if stuck.item.one_per_node and stuck.item.has_simple_rollout:
-        # The pods on dead nodes count as unavailable in a DaemonSet's rolling update.
-        notes = (
-            Row(Label.NOTE, "until then, a higher maxUnavailable lets it reach the other nodes"),
-        )
     them = inflect(len(nodes), "it", "them")
     they_are = inflect(len(nodes), "it is", "they are")
     step = ManualStep(
         f"Repair {join_few_names(nodes)}, "
         f"or delete {them} from the cluster if {they_are} gone for good",
-        notes,
         result="the rollout goes on",
         remedy=RemedyKind.OPEN_NODE,
     )

@@ -29,6 +29,7 @@ REMEDIES: Final = (
     RemedyEntry("keep_pod_ready", only_for_risks=True),
     RemedyEntry("keep_replicas", only_for_risks=True),
     RemedyEntry("reach_daemon_nodes", only_for_risks=True),
+    RemedyEntry("release_partition", only_for_risks=True),
     RemedyEntry("drains.remedy", only_for_risks=True),
     RemedyEntry("diagnosis_steps.remedy"),
     RemedyEntry("recreate_pods"),

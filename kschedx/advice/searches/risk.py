@@ -25,6 +25,11 @@ from kschedx.advice.remedies.drains.manual import last_resort_fixes
 from kschedx.advice.remedies.drains.remedy import advice_for_drain
 from kschedx.advice.remedies.manifest_steps import manual_fixes_for_origin
 from kschedx.advice.remedies.new_nodes.room_for_change import later_obstacle
+from kschedx.advice.remedies.pass_dead_nodes import pass_dead_nodes
+from kschedx.advice.remedies.release_partition import (
+    is_held_by_partition,
+    obstacle_behind_partition,
+)
 from kschedx.advice.remedies.repair_failed_nodes import (
     advice_for_failure,
 )
@@ -136,8 +141,9 @@ class ChangeSearch(FixSearch):
         solved = solve_goal(goal, review)
         stuck = goal.rollout
         harmless = [_in_context(fix, goal) for fix in solved if not fix.harm]
-        if stuck is not None:
-            harmless += advice_for_rollout(stuck, tuple(harmless))
+        if stuck is not None and goal.risk.code is not RiskCode.HELD:
+            harmless += (_in_context(fix, goal) for fix in pass_dead_nodes(goal))
+            harmless += advice_for_rollout(stuck, [fix for fix in solved if not fix.harm])
             rollouts = self.result.rollouts if self.result else ()
             # Only a rollout that has already begun in the cluster can be rolled back.
             can_roll_back = any(
@@ -183,12 +189,13 @@ class ChangeSearch(FixSearch):
         return replace(
             change_fixes,
             avoid=tuple(fix for fix in fixes.avoid if goal.drain or fix.codes not in helping_codes),
-            is_for_stuck_change=bool(goal.rollout or goal.drain),
+            is_for_stuck_change=bool(goal.rollout or goal.drain)
+            and goal.risk.code is not RiskCode.HELD,
             runs={edits: rollout.run for edits, rollout in rollouts.items() if rollout},
             failed=tuple(
                 failed for codes, failed in failures.items() if codes not in helping_codes
             ),
-            later_obstacle=later_obstacle(goal),
+            later_obstacle=obstacle_behind_partition(goal) or later_obstacle(goal),
         )
 
 
@@ -265,6 +272,13 @@ def goals_of(result: ChangeResult, *, wants_all: bool) -> Iterator[GoalSearch]:
     is_drain_stuck = drain and drain.outcome.finding
     if is_drain_stuck or any(rollout.outcome.finding for rollout in result.rollouts):
         return
+
+    for rollout in result.rollouts:
+        # While there is a worse risk, it is no advice to let the change reach more pods.
+        is_worst = risks[0].code is RiskCode.HELD and risks[0].part == rollout.worst.owner
+        if is_worst and is_held_by_partition(rollout.stuck):
+            run = rollout.worst.scenario.whole(rollout.worst)
+            yield make_goal(risks[0], run, rollout=rollout.stuck)
 
     for risk in risks:
         # The outage of a webhook names no workload, but the goal finds the one that serves it.

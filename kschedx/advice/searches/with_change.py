@@ -373,7 +373,8 @@ class WithChange(FixContext):
 
         An edit must follow if the change writes its object, such as a ResourceQuota.
         """
-        later_edits = list(filter(self.tried.goal.must_follow_script, self._edits))
+        must_follow = self.tried.goal.must_follow_script
+        later_edits = [edit for edit in self._edits if edit.follows_change or must_follow(edit)]
         earlier_edits = [edit for edit in self._edits if edit not in later_edits]
         steps = steps_for_edits(earlier_edits, self._pod, self._cluster)
         model = self.tried.proposed.source_fix  # the remedy's own candidate, if it proposed one

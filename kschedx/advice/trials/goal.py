@@ -470,6 +470,8 @@ class SimulatedEdits(Record, dict=True):
         is_prepared = self.preparation is None or self.preparation.succeeds
         if goal.rollout is not None:
             completes = self.rollout is not None and not self.rollout.run.outcome.may_not_finish
+            if self.rollout is not None and risk.code is RiskCode.HELD:
+                completes = self.rollout.run.outcome is RolloutOutcome.COMPLETES
             return completes and is_prepared
         if goal.drain is not None:
             return (

@@ -49,8 +49,10 @@ def card_rows(result: ChangeResult, *more: Row) -> tuple[Row, ...]:
     if _is_held_and_cannot_restart(result):  # the verdict already says what would stop new pods
         rows = [row.as_detail() if row.label is Label.THEN else row for row in rows]
     # The verdict or the table of Ready pods may show a temporary drop in Ready pods already.
-    are_dips_shown = not assessment.risks or any(risk.effect for risk in assessment.risks)
-    rows += (replace(row, is_detail=are_dips_shown) for row in summary.dips)
+    are_dips_shown = any(risk.effect for risk in assessment.risks)
+    # A rollout that is only held has the same drop as one that is OK.
+    is_usual = all(risk.code is RiskCode.HELD for risk in assessment.risks)
+    rows += (replace(row, is_detail=are_dips_shown or is_usual) for row in summary.dips)
     if world.failed_nodes:
         losing_pods = {effect.owner for effect in result.effects if effect.ends_with_fewer_pods}
         rows += already_failing_rows(map(str, already_failing_workloads(world) - losing_pods))
@@ -73,7 +75,7 @@ def card_rows(result: ChangeResult, *more: Row) -> tuple[Row, ...]:
 def _is_held_and_cannot_restart(result: ChangeResult) -> bool:
     """Return whether the worst risk is that the pods of a held rollout could not be replaced.
 
-    A rollout is held if it stops on purpose, for example because it is paused.
+    A rollout is held if a setting stops it, such as a pause or a partition.
     """
     risks = result.assessment.risks
     if not risks or risks[0].code is not RiskCode.NO_RESTART:

@@ -69,7 +69,10 @@ def preemption_refused_steps(
     # A priority that does not preempt is meant to put the pod first in line when other pods end.
     if evidence.pod.spec.preemption_policy == PREEMPT_NEVER and (job := job_in_the_way(evidence)):
         step = advise_waiting(f"Wait until other pods finish, such as {job}")
-        yield replace(step, result="it gets that room before pods of lower priority")
+        # The scheduler reserves nothing for it, and tries other pods while it is in back-off.
+        yield replace(
+            step, result="it may get that room, unless another waiting pod takes it first"
+        )
 
 
 def resource_used_up_steps(diagnosis: ResourceUsedUp, evidence: Evidence) -> Iterator[ManualStep]:

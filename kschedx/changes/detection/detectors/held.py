@@ -1,4 +1,4 @@
-"""Detects rollouts that stop on purpose, or that go on only if somebody deletes their pods.
+"""Detects rollouts that a setting stops, or that go on only if somebody deletes their pods.
 
 A rollout is "held" by `spec.paused`, by a StatefulSet's partition, or by a step of a canary
 rollout. Nothing is broken then, but the user should know that some pods keep the old template.

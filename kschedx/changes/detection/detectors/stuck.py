@@ -103,7 +103,9 @@ def _stuck_rollouts(change: ChangeResult) -> Iterator[Risk]:
         owner = rollout.worst.owner
         is_certain = rollout.outcome is RolloutOutcome.DEADLOCK
         # `stuck.new_pod` is set if the deadlock needs a pod that arrives during the rollout.
-        when = " if another pod arrives" if rollout.stuck.new_pod else rollout.run.deadlock_point
+        when = rollout.run.deadlock_point
+        if rollout.stuck.new_pod:
+            when = ", but only if a pod that does not exist yet arrives at the wrong moment"
         clause = f"{rollout.subject} {certainty_verb(is_certain=is_certain)} deadlock{when}"
         summary = change.summaries[owner]
         risk = Risk(RiskCode.STUCK, rollout.name, clause, summary.reason, is_certain, part=owner)

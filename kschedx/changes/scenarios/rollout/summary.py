@@ -28,6 +28,7 @@ from kschedx.diagnosis.rows.effects import has_table
 from kschedx.diagnosis.rows.naming import Naming
 from kschedx.diagnosis.rows.outcomes import Dip, describe_added_nodes
 from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.pod import PodTemplate
 from kschedx.model.cluster.daemon_pods import describe_misspelled_selector
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.admission.admit import Admission
@@ -65,6 +66,8 @@ class RolloutSummarizer(Record, dict=True):
         elif self.outcome.finding:
             summary = DeadlockCause(self.rollout, self.run, self.new_pod).summary()
             sentences = [*self._describe_serving_pods(), *self._describe_rollback()]
+            if self.new_pod:  # the other sentences would read as if the deadlock were certain
+                sentences = ["As the cluster is now, the rollout does not get stuck."]
             summary = replace(summary, outlook=" ".join(sentences))
         elif self.outcome is RolloutOutcome.HELD:
             summary = self._explain_hold()
@@ -85,15 +88,26 @@ class RolloutSummarizer(Record, dict=True):
     # The parts for each outcome
 
     def _explain_hold(self) -> Summary:
-        """Explain a rollout that waits for something outside, or stops on purpose."""
+        """Explain a rollout that waits for something outside, or that a setting holds."""
         run = self.run
         if wait := self.rollout.lasting_wait:
             outlook = f"The new pods fit, so it can go on once {wait.until}."
             return Summary(run.reason, outlook=outlook, symptom="it has to wait")
-        outlook = (
-            f"{format_count(run.old, 'pod')} {inflect(run.old, 'keeps', 'keep')} the old revision."
-        )
-        return Summary(run.reason, outlook=outlook, symptom="that is on purpose")
+        return Summary(run.reason, outlook=self._describe_kept_pods())
+
+    def _describe_kept_pods(self) -> str:
+        """Return a sentence on the pods that a held rollout leaves as they are."""
+        rollout = self.rollout
+        old_pods = sorted(rollout.old_pods, key=lambda live: (live.ordinal or 0, live.key))
+        count = self.run.old
+        subject = format_count(count, "pod")
+        if rollout.item.has_ordinals and old_pods:
+            count = len(old_pods)
+            subject = f"{inflect(count, 'Pod', 'Pods')} {join_few_names([live.pod.name for live in old_pods])}"
+        version = "the old revision"
+        if image := _replaced_image(old_pods, rollout.item.template):
+            version += f", with image {image}"
+        return f"{subject} {inflect(count, 'keeps', 'keep')} {version}."
 
     def _describe_completion(self) -> Summary:
         """Return what is worth saying about a rollout that completes, which may be nothing."""
@@ -253,6 +267,20 @@ class RolloutSummarizer(Record, dict=True):
             refusal = next(iter(control_plane.refusals.for_workload(rollout.item, admission)), None)
             if refusal is not None:
                 yield Row(Label.THEN, f"its new pods may be refused: {refusal.message}")
+
+
+def _replaced_image(old_pods: Iterable[LivePod], template: PodTemplate) -> str:
+    """Return the one image that all old pods have in place of the template's; else return ""."""
+    new_images = {container.name: container.image for container in template.spec.containers}
+    # A container that the template lacks may have been injected by a webhook.
+    images_by_pod = {
+        tuple(
+            c.image for c in live.pod.spec.containers if c.image != new_images.get(c.name, c.image)
+        )
+        for live in old_pods
+    }
+    images = images_by_pod.pop() if len(images_by_pod) == 1 else ()
+    return images[0] if len(images) == 1 else ""
 
 
 def _total_requests(pods: Iterable[LivePod]) -> Counter[str]:

@@ -144,6 +144,16 @@ class DaemonSet(Rollable, frozen=True, kw_only=True):
                 [{"op": "add", "path": "/spec/updateStrategy/rollingUpdate", "value": limits}],
             )
 
+    def with_higher_max_unavailable(self, limit: int) -> StrategyChange:
+        """Return the change that raises maxUnavailable of a rolling update without a surge."""
+        rolling = self.spec.update_strategy.rolling_update or RollingUpdateDaemonSet()
+        limits = {"maxSurge": rolling.max_surge or 0, "maxUnavailable": limit}
+        return StrategyChange.of(
+            f"raise maxUnavailable to {limit} in DaemonSet {self.name}",
+            (),
+            [{"op": "add", "path": "/spec/updateStrategy/rollingUpdate", "value": limits}],
+        )
+
     def one_pod_at_a_time(self) -> Self:
         """Return a copy that replaces one pod at a time, to imitate deleting pods by hand."""
         rolling = RollingUpdateDaemonSet(max_unavailable=1, max_surge=0)

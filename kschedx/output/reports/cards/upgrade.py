@@ -36,10 +36,9 @@ def rollout_card(report: RolloutReport) -> Card:
         command = kschedx("why", report.already_pending)
         rows += (Row(Label.CHECK, text, lines=(command,)),)
         to_do = WhatToDo(Fixes(avoid=report.avoid), is_needed=False)
-    moments = (
-        TimelineEvent(format_duration(event.at_seconds), event.message)
-        for event in report.key_events
-    )
+    # A timeline would make a deadlock look certain that needs a hypothetical pod.
+    events = () if report.new_pod else report.key_events
+    moments = (TimelineEvent(format_duration(event.at_seconds), event.message) for event in events)
     return Card(
         verdict=report.message,
         tone=tone_of(report.assessment),
@@ -55,8 +54,9 @@ def rollout_card(report: RolloutReport) -> Card:
 def _what_to_do(report: RolloutReport) -> WhatToDo:
     """Return the section of fixes. Its heading says if they are to be made before the rollout."""
     recreates_pods = any(RecreatePods.code in fix.codes for fix in report.fixes)
+    is_held = report.outcome is RolloutOutcome.HELD
     has_simulated_fix = any(fix.is_simulated for fix in report.fixes)
-    is_beforehand = has_simulated_fix and not (report.under_way or recreates_pods)
+    is_beforehand = has_simulated_fix and not (report.under_way or recreates_pods or is_held)
     heading = "What to do before the rollout" if is_beforehand else "What to do"
     fixes = Fixes(report.fixes, report.avoid, report.rejected_fixes, check=report.check)
     # The lack of a fix is mentioned only if the rollout gets stuck, so that one was `searched` for.

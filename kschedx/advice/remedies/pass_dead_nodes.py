@@ -1,0 +1,41 @@
+"""Proposes a higher maxUnavailable for a DaemonSet whose rollout waits for nodes that are down.
+
+The pods on such nodes count as unavailable. Once they use up maxUnavailable, no other pod is
+replaced. A higher value lets the rollout reach the nodes that are up. It still does not complete
+until the others are back, so the usual search, which wants a complete rollout, would not keep it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from kschedx.advice.fix import Fix
+from kschedx.advice.remedies.stop_old_pod_first import ChangeStrategy
+from kschedx.advice.trials.search import ProposedEdits
+from kschedx.model.api.workloads.daemonset import DaemonSet
+from kschedx.model.cluster.references import ObjectIdentity
+
+if TYPE_CHECKING:
+    from kschedx.advice.trials.goal import GoalSearch
+
+
+def pass_dead_nodes(goal: GoalSearch) -> Iterator[Fix]:
+    """Yield the fix, if the simulated rollout then updates every node that is up."""
+    if goal.rollout is None or goal.working_fixes:
+        return
+    run = goal.rollout.worst
+    item = run.item
+    down = len(run.on_dead_nodes)
+    if not (down and isinstance(item, DaemonSet) and item.has_simple_rollout):
+        return
+    up = run.wanted - down
+    if run.updated >= up:
+        return
+    # That many of the other nodes are updated at a time as if no node were down.
+    limit = down + item.max_unavailable_of(run.wanted)
+    edit = ChangeStrategy(ObjectIdentity.of(item), item.with_higher_max_unavailable(limit))
+    proposed = ProposedEdits((edit,), is_exact=True)
+    rollout = goal.simulate(proposed).rollout
+    if rollout is not None and rollout.worst.updated == up:
+        yield goal.tested(proposed)

@@ -1,0 +1,61 @@
+"""Proposes to lower the partition that keeps some pods of a StatefulSet at the old revision.
+
+A partition may be a canary, or may have been forgotten after one. Either way, the user wants to
+know how to update the other pods, and whether that would complete.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, ClassVar, Final
+
+from kschedx.advice.remedies.recreate_pods import LowerPartition
+from kschedx.advice.remedies.remedy import Remedy
+from kschedx.advice.trials.remedy_search import Proposal
+from kschedx.advice.trials.search import ProposedEdits
+from kschedx.changes.verdicts.risk import RiskCode
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.snapshot.snapshot import key_of
+
+if TYPE_CHECKING:
+    from kschedx.advice.trials.goal import GoalSearch
+    from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
+
+
+class ReleasePartition(LowerPartition):
+    """An edit that lowers a StatefulSet's partition, so that a change reaches its other pods."""
+
+    drawback: ClassVar[str] = ""
+    proviso: ClassVar[str] = "if all its pods are to be updated"
+    # Before the change, the old pods would restart with the template that it is about to replace.
+    follows_change: ClassVar[bool] = True
+
+
+def is_held_by_partition(rollout: StuckRollout) -> bool:
+    """Return whether the rollout is held, and its workload has a partition that can be lowered."""
+    run = rollout.worst
+    has_partition = run.item.takes_partition and run.item.partition > 0
+    return has_partition and bool(run.held_by) and run.lasting_wait is None
+
+
+def _release(rollout: StuckRollout) -> ProposedEdits:
+    return ProposedEdits((ReleasePartition(key_of(rollout.item), 0),), is_exact=True)
+
+
+def _propose(goal: GoalSearch) -> Iterator[Proposal]:
+    if goal.rollout is not None and is_held_by_partition(goal.rollout):
+        yield _release(goal.rollout)
+
+
+def obstacle_behind_partition(goal: GoalSearch) -> Row | None:
+    """Return a row on what stops a held rollout without its partition; None if nothing does."""
+    if goal.risk.code is not RiskCode.HELD or goal.rollout is None:
+        return None
+    tried = goal.simulate(_release(goal.rollout))
+    if tried.rollout is None or not tried.rollout.run.outcome.finding:
+        return None
+    reason = tried.result.summaries[goal.owner].reason
+    return Row(Label.THEN, f"with partition 0, the rollout would get stuck: {reason}")
+
+
+REMEDY: Final = Remedy(against_risk={RiskCode.HELD: _propose})
