@@ -72,6 +72,8 @@ class Fixes(Record):
     """How the search for pods to move has ended; null if there was none."""
     tempting: tuple[str, ...] = ()
     """Warnings against what people often try in such an incident, the worst first."""
+    less_tempting: Hidden[tuple[str, ...]] = ()
+    """Those of `tempting` that only --details shows, because a fix makes them needless."""
     check: tuple[Row, ...] = ()
     """The Check rows that say where to look, if there is no fix."""
 
@@ -109,7 +111,8 @@ class Fixes(Record):
     @property
     def warnings(self) -> list[str]:
         """The warnings against the destructive fixes that users often try."""
-        return [*self.tempting, *(fix.warning for fix in self.avoid if fix.warning)]
+        tempting = (warning for warning in self.tempting if warning not in self.less_tempting)
+        return [*tempting, *(fix.warning for fix in self.avoid if fix.warning)]
 
     @property
     def all_warnings(self) -> list[str]:

@@ -104,6 +104,14 @@ def complete_node(context: typer.Context, incomplete: str) -> list[str]:
     return _filter_completions((name for _, name in _read_object_names(context, Node)), incomplete)
 
 
+def complete_priority_class(context: typer.Context, incomplete: str) -> list[str]:
+    """Complete the name of a PriorityClass."""
+    from kschedx.model.api.scheduling import PriorityClass
+
+    names = _read_object_names(context, PriorityClass)
+    return _filter_completions((name for _, name in names), incomplete)
+
+
 def complete_try_command(context: typer.Context, incomplete: str) -> list[str]:
     """Complete the command after `kschedx try`: "kubectl", its verb, then a node or a workload."""
     from kschedx.changes.deploy.kubectl.flags import STRICTLY_PARSED_VERBS

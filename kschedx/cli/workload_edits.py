@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Annotated, Final, NamedTuple
 import typer
 
 from kschedx.base.errors import UsageError
+from kschedx.cli.completion import complete_priority_class
 
 if TYPE_CHECKING:
     from kschedx.answers.maximum import RequestedMaximum
@@ -58,7 +59,12 @@ class WorkloadEdits(NamedTuple):
     ] = None
     priority_class: Annotated[
         str | None,
-        change_option("--priority-class", metavar="NAME", help="Set the pods' PriorityClass."),
+        change_option(
+            "--priority-class",
+            metavar="NAME",
+            help="Set the pods' PriorityClass.",
+            autocompletion=complete_priority_class,
+        ),
     ] = None
     partition: Annotated[
         int | None,

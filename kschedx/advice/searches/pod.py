@@ -32,7 +32,7 @@ from kschedx.advice.remedies.recreate_job import propose_recreating_job
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.rules import FIX_RULES
 from kschedx.advice.searches.pod_remedies import PodRemedySearch
-from kschedx.advice.searches.temptations import data_loss_warnings
+from kschedx.advice.searches.temptations import with_data_loss_warnings
 from kschedx.advice.trials.culprit import KEEPS_PLACE, outranks_displacers
 from kschedx.advice.trials.in_cluster import InCluster
 from kschedx.advice.trials.outcomes import OutcomeSimulator, shared_outcomes
@@ -197,8 +197,8 @@ class PodSearch(FixSearch):
         if any(fix.remedy_kind is RemedyKind.WAIT for fix in fixes.items):
             # A harmful fix without a title has no warning.
             return replace(fixes, avoid=tuple(fix.with_description("") for fix in avoid))
-        tempting = data_loss_warnings(self.evidence.pod, self.evidence.cluster, fixes.items)
-        return replace(fixes, avoid=tuple(avoid), tempting=tuple(tempting))
+        fixes = replace(fixes, avoid=tuple(avoid))
+        return with_data_loss_warnings(fixes, self.evidence.pod, self.evidence.cluster)
 
     def _fix_for_second_cause(self) -> Iterator[Fix]:
         """Yield the best fix that the pod's second cause would get alone, if it has such a cause.

@@ -5,10 +5,11 @@ or take the workload down. So the answer has sentences such as "Do not delete cl
 data would be lost."
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
-from kschedx.advice.fix import Fix
+from kschedx.advice.fixes import Fixes
 from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.base.record import replace
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.cluster.claims import bound_volumes, is_claim_named_after, volume_node_affinity
@@ -17,16 +18,23 @@ from kschedx.model.cluster.unused_claims import is_volume_unused
 from kschedx.model.cluster.views import ClusterView
 
 
-def data_loss_warnings(pod: Pod, cluster: ClusterView, fixes: Sequence[Fix]) -> Iterator[str]:
-    """Yield sentences of the form "Do not ...", the worst first. None contradicts the `fixes`."""
+def with_data_loss_warnings(fixes: Fixes, pod: Pod, cluster: ClusterView) -> Fixes:
+    """Add sentences of the form "Do not ...", the worst first. None contradicts a shown fix."""
     if pod.key not in cluster.waiting:
-        return
-    if last_replica := _last_replica(pod, cluster):
-        yield f"Do not restart or delete pod {last_replica.name}: it is the last running replica."
-    # A shown fix of these kinds may itself delete a claim.
+        return fixes
+    warnings = []
+    if last := _last_replica(pod, cluster):
+        warnings.append(
+            f"Do not restart or delete pod {last.name}: it is the last running replica."
+        )
+    shown = [fix for fix in fixes.items if not fix.is_detail]
+    # A fix of these kinds may itself delete a claim.
     deleting_kinds = RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM, RemedyKind.LOSE_DATA
-    if all(fix.is_detail or fix.remedy_kind not in deleting_kinds for fix in fixes):
-        yield from _claim_warnings(pod, cluster)
+    deletes_claim = any(fix.remedy_kind in deleting_kinds for fix in shown)
+    on_claims = () if deletes_claim else tuple(_claim_warnings(pod, cluster))
+    # People reach for the claim when nothing else helps.
+    needless = on_claims if any(fix.solves_problem for fix in shown) else ()
+    return replace(fixes, tempting=(*warnings, *on_claims), less_tempting=needless)
 
 
 def _last_replica(pod: Pod, cluster: ClusterView) -> Pod | None:

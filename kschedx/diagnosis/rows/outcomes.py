@@ -83,7 +83,8 @@ def describe_stop(stop: Stop, pod: str) -> str:
         StopCode.REFUSED: stop.reason,
         StopCode.CANNOT_START: f"{pod} cannot start, as {stop.reason}",
         StopCode.HELD: stop.reason,
-    }.get(stop.code, f"the controller waits for {pod} to be Ready")
+        StopCode.STALLED: stop.reason,
+    }.get(stop.code) or f"the controller waits for {pod} to be Ready"
 
 
 class Dip(Record):

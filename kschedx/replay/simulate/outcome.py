@@ -45,7 +45,7 @@ class Stop(Record):
     pod: str = ""
     """The pod that the workload waits for, as "namespace/name"; empty if there is none."""
     reason: str = ""
-    """Why the scheduler, API server or kubelet rejects the pod, or which setting holds it."""
+    """Why the scheduler, API server or kubelet rejects the pod, or what else holds it."""
     noun: Hidden[str] = "pod"
     """What cannot be created or started. A quota may also refuse a ReplicaSet."""
 

@@ -43,7 +43,9 @@ def test_pods_are_replaced_from_the_highest_down_to_the_partition():
     assert steps_of(rollout, "deleted", "ready") == [
         *("deleted web-2", "ready web-2", "deleted web-1", "ready web-1")
     ]
-    assert rollout.held_by == "partition 1 keeps ordinals below 1 at the old revision"
+    assert rollout.held_by == (
+        "its update strategy has partition 1, which keeps ordinals below 1 at the old revision"
+    )
 
 
 def test_paused_set_replaces_no_pod():

@@ -264,8 +264,8 @@ def test_pod_without_a_node_is_replaced_first():
 @pytest.mark.parametrize(
     ("strategy", "old", "reason"),
     [
-        ({"partition": 2}, 2, "partition 2 keeps the old revision"),
-        ({"partition": "10%"}, 1, "partition 10% keeps the old revision"),
+        ({"partition": 2}, 2, "its update strategy has partition 2"),
+        ({"partition": "10%"}, 1, "its update strategy has partition 10%"),
         ({"paused": True, "maxSurge": 1}, 3, "the CloneSet is paused"),
     ],
 )

@@ -83,7 +83,9 @@ def test_partition_keeps_the_lower_groups():
     rollout = rolled(cluster(nodes(4), leader_worker_set("3", *GROUPS, partition=1)))
 
     assert [live.pod.name for live in rollout.old_pods] == ["web-0", "web-0-1"]
-    assert rollout.held_by == "partition 1 keeps groups below 1 at the old revision"
+    assert rollout.held_by == (
+        "its update strategy has partition 1, which keeps groups below 1 at the old revision"
+    )
 
 
 @pytest.mark.parametrize(

@@ -97,7 +97,7 @@ def test_a_partition_counts_from_the_first_ordinal() -> None:
     rollout = rolled(cluster(node("n0"), node("n1"), item, first, second))
 
     assert _told(rollout, "deleted") == ["deleted 6"]
-    assert "partition 1 keeps ordinals below 6" in rollout.held_by
+    assert "partition 1, which keeps ordinals below 6" in rollout.held_by
 
 
 def test_scale_down_precedes_the_update_and_starts_at_the_highest_ordinal() -> None:

@@ -52,18 +52,21 @@ def find_competitors(
     """Return the waiting pods besides `pods` that fit no node now, and would fit the new `node`.
 
     If the new node is larger than the one that it copies, pods that would also fit a plain copy are
-    left out. Nobody would buy more of the larger nodes for them.
+    left out. Nobody would buy more of the larger nodes for them. So are pods of a lower priority
+    than all of `pods`, because the scheduler's queue serves them later.
     """
     if Ability.FILTER_NODE not in scheduler.abilities:
         return []  # This scheduler cannot test a pod on a single node.
     own_keys = {pod.key for pod in pods}
+    lowest_priority = min(pod.pod.priority for pod in pods)
     empty_node = node.empty_node(cluster)
     plain_copy = (
         replace(node, larger_resources=()).empty_node(cluster) if node.larger_resources else None
     )
     groups: dict[str, list[PodView]] = {}
     for key, pod in cluster.waiting.items():
-        if key in own_keys or not may_take_node(pod, empty_node):
+        comes_later = pod.pod.priority < lowest_priority
+        if key in own_keys or comes_later or not may_take_node(pod, empty_node):
             continue
         if not (plain_copy and may_take_node(pod, plain_copy)):
             groups.setdefault(scheduler.equivalence_key(pod), []).append(pod)

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.base.record import replace
-from kschedx.base.words import format_count, join_names
+from kschedx.base.words import format_count, inflect, join_names
 from kschedx.changes.scenarios.missing_pods import too_little_room_clause
 from kschedx.changes.scenarios.rollout.report import (
     Competitor,
@@ -97,6 +97,9 @@ def workload_outcome(rollout: SimulatedRollout, before: InitialState) -> Outcome
         stop = Stop(StopCode.HELD, reason=rollout.held_by)
     else:
         stop = outcome.stop or Stop(StopCode.STALLED)
+        if stop.code is StopCode.STALLED and (down := len(rollout.on_dead_nodes)):
+            nodes = f"{format_count(down, 'node')} that {inflect(down, 'is', 'are')} down"
+            stop = replace(stop, reason=f"it waits for {nodes}")
     return replace(
         outcome,
         ready=rollout.updated,

@@ -103,7 +103,8 @@ class RolloutSummarizer(Record, dict=True):
         subject = format_count(count, "pod")
         if rollout.item.has_ordinals and old_pods:
             count = len(old_pods)
-            subject = f"{inflect(count, 'Pod', 'Pods')} {join_few_names([live.pod.name for live in old_pods])}"
+            names = join_few_names([live.pod.name for live in old_pods])
+            subject = f"{inflect(count, 'Pod', 'Pods')} {names}"
         version = "the old revision"
         if image := _replaced_image(old_pods, rollout.item.template):
             version += f", with image {image}"

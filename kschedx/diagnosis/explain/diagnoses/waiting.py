@@ -12,7 +12,7 @@ cause. A nomination's `victims` are the pods of lower priority that terminate on
 and its `then` has the causes that remain there once the terminating pods are gone.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Self
 
 from kschedx.base.words import format_count, inflect, join_best_node_names, join_few_names
@@ -27,6 +27,7 @@ from kschedx.diagnosis.explain.diagnoses.neighbours.scope import (
     rejection_groups_of,
     term_selects_pod,
     topology_noun,
+    workload_rows,
 )
 from kschedx.diagnosis.explain.diagnoses.neighbours.spread import empty_tainted_nodes
 from kschedx.diagnosis.explain.evidence import Evidence
@@ -186,6 +187,9 @@ class RolloutStuck(Diagnosis):
                     Label.NEEDS, f"{cause.describe_port()}{host_port_origin_clause(evidence)}"
                 )
             case neighbours.PodAntiAffinityConflict() | neighbours.RepelledByPod():
+                if others := self._other_repelling_pods(topology_key, evidence):
+                    yield from self._rows_on_old_and_other_pods(others, topology_key, evidence)
+                    return
                 yield Row(
                     Label.NEEDS,
                     f"a {topology_noun(topology_key)} without an old pod (anti-affinity)",
@@ -197,10 +201,49 @@ class RolloutStuck(Diagnosis):
                 yield Row(Label.NEEDS, text)
         if isinstance(cause, TOO_FEW_DEVICES.if_loaded):
             yield Row(Label.NEEDS, cause.describe_requests())
-        where = describe_location(
-            map(node_of, look_up_pods(self.old_pods, evidence)), evidence, topology_key
+        yield Row(Label.FOUND, self._locate_old_pods(topology_key, evidence))
+
+    def _locate_old_pods(self, topology_key: str, evidence: Evidence) -> str:
+        """Return a phrase such as "the old pod on n1"."""
+        nodes = map(node_of, look_up_pods(self.old_pods, evidence))
+        where = describe_location(nodes, evidence, topology_key)
+        return f"{inflect(len(self.old_pods), 'the old pod', 'old pods')} {where}"
+
+    def _other_repelling_pods(self, topology_key: str, evidence: Evidence) -> list[Pod]:
+        """Return the pods whose anti-affinity closes nodes or zones that have no old pod."""
+        nodes = evidence.cluster.nodes
+        old_domains = {
+            node.labels.get(topology_key)
+            for pod in look_up_pods(self.old_pods, evidence)
+            if (node := nodes.get(node_of(pod)))
+        }
+        causes = evidence.funnel.causes(Cause, evidence.funnel.remaining_groups).values()
+        keys = (
+            cause.pod
+            for cause in causes
+            if isinstance(cause, neighbours.PodAntiAffinityConflict | neighbours.RepelledByPod)
+            and cause.topology_key == topology_key
+            and cause.domain not in old_domains
         )
-        yield Row(Label.FOUND, f"{inflect(len(self.old_pods), 'the old pod', 'old pods')} {where}")
+        return look_up_pods(keys, evidence)
+
+    def _rows_on_old_and_other_pods(
+        self, others: Sequence[Pod], topology_key: str, evidence: Evidence
+    ) -> Iterator[Row]:
+        """Yield the rows for an anti-affinity to old pods and to `others`, such as new pods."""
+        own = [pod for pod in others if is_sibling(pod, evidence)]
+        foreign = [pod for pod in others if pod not in own]
+        kind = "a pod that it must stay apart from" if foreign else "another of its pods"
+        yield Row(Label.NEEDS, f"a {topology_noun(topology_key)} without {kind} (anti-affinity)")
+        found = self._locate_old_pods(topology_key, evidence)
+        if own:
+            revision = evidence.pod.metadata.controller
+            are_new = all(pod.metadata.controller == revision for pod in own)
+            noun = "new pod" if are_new else "other pod"
+            where = describe_location(map(node_of, own), evidence, topology_key)
+            found += f", and {format_count(len(own), noun)} {where}"
+        yield Row(Label.FOUND, found)
+        yield from workload_rows(foreign, evidence, topology_key)
 
     def _strategy_row(self, evidence: Evidence) -> Row:
         """Return the row on why the rollout's strategy stops no old pod first."""

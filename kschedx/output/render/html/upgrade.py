@@ -111,7 +111,7 @@ def _policy_section(policies: Sequence[PolicyOutcome]) -> Markup:
     for policy in policies:
         outcome = "does not apply" if policy.outcome is None else _outcome_cell(policy.outcome)
         rows.append((policy.policy, outcome, policy.reason))
-    heading = "Today's scheduler, and two proposals that no release has"
+    heading = "Would another scheduling queue help? (hold and reserve are not in Kubernetes)"
     return section(heading, table(heading, ["queue", "outcome", "why"], rows))
 
 

@@ -79,7 +79,12 @@ def _write_policies(page: Page, policies: Sequence[PolicyOutcome]) -> None:
     The first of `policies` is the real scheduler.
     """
     page.blank_line()
-    page.write(Text("Today's scheduler, and two proposals that no release has", style="heading"))
+    page.write(
+        Text(
+            "Would another scheduling queue help? (hold and reserve are not in Kubernetes)",
+            style="heading",
+        )
+    )
     comparison = new_table(["", *(result.policy for result in policies)])
     comparison.add_row("outcome", *(_outcome_cell(result) for result in policies))
     page.write(comparison, indent=2)

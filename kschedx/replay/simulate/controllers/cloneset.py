@@ -400,7 +400,7 @@ class CloneSetController(RevisionController[CloneSet]):
         if healthy and item.paused:
             return "the CloneSet is paused"
         if healthy and item.replaces_pods and len(old) <= item.partition:
-            return f"partition {item.spec.update_strategy.partition} keeps the old revision"
+            return f"its update strategy has partition {item.spec.update_strategy.partition}"
         return super().why_update_is_held(old, healthy=healthy)
 
     def pods_to_delete(self, active: Sequence[LivePod], count: int) -> Sequence[LivePod]:

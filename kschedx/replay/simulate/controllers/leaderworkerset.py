@@ -530,5 +530,8 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
         states = self._group_states()
         all_are_ready = all(state.ready for state in states)
         if old and all_are_ready and all(state.updated for state in states[partition:]):
-            return f"partition {partition} keeps groups below {partition} at the old revision"
+            return (
+                f"its update strategy has partition {partition}, "
+                f"which keeps groups below {partition} at the old revision"
+            )
         return ""

@@ -411,8 +411,8 @@ class StatefulSetController(RevisionController[StatefulSet]):
         first_updated = spec.start + spec.partition
         if old and all((live.ordinal or 0) < first_updated for live in old):
             return (
-                f"partition {spec.partition} keeps ordinals below {first_updated} "
-                "at the old revision"
+                f"its update strategy has partition {spec.partition}, "
+                f"which keeps ordinals below {first_updated} at the old revision"
             )
         return ""
 
