@@ -383,6 +383,8 @@ def _summarize_rollout(
     cause = report.cause
     if may_get_stuck and run.named_step:
         cause = f"at {run.named_step}, {cause}"
+    if report.new_pod is not None:
+        cause = f"not as things are, but {cause}"
     missing_capacity = ""
     competing_pods: tuple[str, ...] = ()
     if may_get_stuck:

@@ -220,7 +220,7 @@ def simulate_upgrade(
     Examples:
       kschedx simulate-upgrade sts/db
       kschedx simulate-upgrade deploy/web --image web=web:2
-      kschedx simulate-upgrade sts/db --requests memory=8Gi --limits memory=8Gi
+      kschedx simulate-upgrade sts/db --requests cpu=2 --limits cpu=2
       kschedx simulate-upgrade deploy/web --replicas max
       kschedx simulate-upgrade --to new.yaml --base old.yaml
       kschedx simulate-upgrade --all -n prod -f cluster.json

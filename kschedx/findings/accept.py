@@ -1,7 +1,7 @@
 """The option --accept, which names the risks and doubts that must not make a command fail.
 
 A risk is a harm that a change would do, a doubt is something that could not be checked, and "issue"
-means either. For example, `--accept held` accepts every rollout that stops on purpose. A serious
+means either. For example, `--accept held` accepts every rollout that a setting holds. A serious
 risk must be accepted for each object, as in `--accept loss=Deployment/shop/web`.
 """
 

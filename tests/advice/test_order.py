@@ -190,9 +190,13 @@ def test_pod_that_did_not_wait_for_the_place_is_not_said_to_have_taken_it(why, t
     assert "place-taken" not in [lead["code"] for lead in found["diagnosis"]["leads"]]
 
 
-@pytest.mark.parametrize(("others", "tempting"), [(("n2", "n3"), "data-db-0"), (("n2",), "db-1")])
-def test_warning_names_the_claim_or_the_last_running_replica(why, others, tempting):
-    assert f" {tempting}:" in Screen.of(why(after_deadlock(others))).do_not
+def test_warning_names_the_last_running_replica(why):
+    assert " db-1:" in Screen.of(why(after_deadlock(("n2",)))).do_not
+
+
+def test_warning_on_the_claim_is_a_detail_if_a_fix_works(why):
+    assert Screen.of(why(after_deadlock())).do_not == ""
+    assert " data-db-0:" in Screen.of(why(after_deadlock(), "--details")).do_not
 
 
 def test_too_large_request_goes_back_to_the_proven_one(tmp_path):

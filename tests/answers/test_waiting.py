@@ -295,3 +295,30 @@ def test_preempt_offers_no_priority_to_a_pod_that_only_waits_its_turn(tmp_path: 
     text = ask_about(tmp_path, surge_beyond_room(waiting), "preempt", "shop/web-2-d").out
     assert "It will fix itself" in text
     assert "What to do" not in text
+
+
+@pytest.mark.parametrize(
+    ("new_on", "needs", "found"),
+    [
+        ((), "a node without an old pod", "old pods on n1 and n2"),
+        (("n2",), "a node without another of its pods", "on n1, and 1 new pod on n2"),
+    ],
+)
+def test_anti_affinity_names_the_new_pods_that_close_nodes(
+    tmp_path: Path, new_on: tuple[str, ...], needs: str, found: str
+) -> None:
+    hostname = "kubernetes.io/hostname"
+    term = {"labelSelector": {"matchLabels": {"app": "web"}}, "topologyKey": hostname}
+    apart = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
+    nodes = [node("n1"), node("n2")]
+    for item in nodes:
+        item["metadata"]["labels"] = {hostname: item["metadata"]["name"]}
+    web = deployment(template(version=2, affinity=apart), 2)
+    old = replica_set(web, 1, template(affinity=apart), 2 - len(new_on))
+    new = replica_set(web, 2, template(version=2, affinity=apart), 1 + len(new_on))
+    pods = [running(new if name in new_on else old, name, on=name) for name in ("n1", "n2")]
+
+    text = screen(tmp_path, [*nodes, web, old, new, *pods, unscheduled(running(new, "x"))], *WEB)
+
+    assert needs in text
+    assert found in text

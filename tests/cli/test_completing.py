@@ -39,6 +39,10 @@ OFFERED = {
     "the program to try": (f"try {EXAMPLE} k", ["kubectl"]),
     "a verb to try": (f"try {EXAMPLE} kubectl rollout re", ["restart", "resume"]),
     "a node in a command": (f"try {EXAMPLE} kubectl cordon gpu-4", ["gpu-4"]),
+    "priority classes": (
+        f"simulate-upgrade {EXAMPLE} --priority-class system-n",
+        ["system-node-critical"],
+    ),
     "namespaces": (f"why {EXAMPLE} -n k", ["kube-system"]),
     "examples": ("why -f example:pe", ["example:pending"]),
     "after global options": (f"-n prod {EXAMPLE} why ", ["api-7"]),

@@ -404,6 +404,20 @@ def test_what_if_reads_no_file_and_explains_bad_text(tmp_path: Path) -> None:
         assert "\n" not in text
 
 
+def test_rollout_takes_limits_a_priority_class_and_a_partition() -> None:
+    calls: list[Call] = [
+        ("simulate_upgrade", {"workload": "deploy/web", "limits": "cpu=100m"}),
+        ("simulate_upgrade", {"workload": "deploy/web", "priority_class": "absent"}),
+        ("simulate_upgrade", {"workload": "sts/db", "partition": 3}),
+    ]
+
+    limited, with_class, held = answers("example:upgrade", calls)
+
+    assert "above its limit of 100m" in limited[1]
+    assert "PriorityClass absent does not exist" in with_class[1]
+    assert "held after 0 of 3 pods" in held[1]
+
+
 def test_rollout_takes_an_image() -> None:
     given = {"workload": "sts/db", "image": "example.org/db:2", "proof": "/change"}
     calls: list[Call] = [("simulate_upgrade", given), ("simulate_upgrade", {"image": "a:1"})]

@@ -13,6 +13,7 @@ from kschedx.advice.remedies.recreate_pods import LowerPartition
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trials.remedy_search import Proposal
 from kschedx.advice.trials.search import ProposedEdits
+from kschedx.changes.scenarios.rollout.deadlock import DeadlockCause
 from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.snapshot.snapshot import key_of
@@ -51,11 +52,12 @@ def obstacle_behind_partition(goal: GoalSearch) -> Row | None:
     """Return a row on what stops a held rollout without its partition; None if nothing does."""
     if goal.risk.code is not RiskCode.HELD or goal.rollout is None:
         return None
-    tried = goal.simulate(_release(goal.rollout))
-    if tried.rollout is None or not tried.rollout.run.outcome.finding:
+    released = goal.simulate(_release(goal.rollout)).rollout
+    if released is None or not released.run.outcome.finding:
         return None
-    reason = tried.result.summaries[goal.owner].reason
-    return Row(Label.THEN, f"with partition 0, the rollout would get stuck: {reason}")
+    summary = DeadlockCause(released.worst, released.run, new_pod=None).summary()
+    text = f"with partition 0, the rollout would get stuck: {summary.reason}"
+    return Row(Label.THEN, text, is_replayed=True)
 
 
 REMEDY: Final = Remedy(against_risk={RiskCode.HELD: _propose})

@@ -25,7 +25,6 @@ from kschedx.advice.remedies.drains.manual import last_resort_fixes
 from kschedx.advice.remedies.drains.remedy import advice_for_drain
 from kschedx.advice.remedies.manifest_steps import manual_fixes_for_origin
 from kschedx.advice.remedies.new_nodes.room_for_change import later_obstacle
-from kschedx.advice.remedies.pass_dead_nodes import pass_dead_nodes
 from kschedx.advice.remedies.release_partition import (
     is_held_by_partition,
     obstacle_behind_partition,
@@ -40,6 +39,7 @@ from kschedx.advice.remedies.rollout_steps import (
 )
 from kschedx.advice.searches.change_fixes import ChangeFixes
 from kschedx.advice.searches.change_remedies import has_remedies, solve_goal
+from kschedx.advice.searches.dead_nodes import pass_dead_nodes
 from kschedx.advice.searches.same_cause import merge_goals_by_cause
 from kschedx.advice.searches.with_change import WithChange
 from kschedx.advice.trials.goal import GoalSearch

@@ -369,19 +369,24 @@ def _with_line(clause: str, line: int) -> str:
     return f"in line {line}, {clause}" if line else clause
 
 
-def describe_verdict_counts(verdicts: Iterable[Verdict], noun: str) -> str:
-    """Return a clause such as "of 5 drains, 1 gets stuck and 4 have no risk"."""
+def describe_verdict_counts(verdicts: Iterable[Verdict], noun: str, may_be_stuck: int = 0) -> str:
+    """Return a clause such as "of 5 drains, 1 gets stuck and 4 have no risk".
+
+    `may_be_stuck` is the number of verdicts Stuck that are not certain.
+    """
     counts = Counter(verdicts)
     total = counts.total()
-    predicates = {
-        verdict: inflect(counts[verdict], *_PREDICATES[verdict])
-        for verdict in Verdict
-        if counts[verdict]
-    }
-    if len(predicates) == 1:
+    counts[Verdict.STUCK] -= may_be_stuck
+    count_by_predicate = {}
+    for verdict in Verdict:
+        if count := counts[verdict]:
+            count_by_predicate[inflect(count, *_PREDICATES[verdict])] = count
+        if verdict is Verdict.STUCK and may_be_stuck:
+            count_by_predicate["may get stuck"] = may_be_stuck
+    if len(count_by_predicate) == 1:
         subject = {1: f"the only {noun}", 2: f"both {noun}s"}.get(total, f"all {total} {noun}s")
-        return f"{subject} {''.join(predicates.values())}"
-    parts = [f"{counts[verdict]} {state}" for verdict, state in predicates.items()]
+        return f"{subject} {''.join(count_by_predicate)}"
+    parts = [f"{count} {predicate}" for predicate, count in count_by_predicate.items()]
     return f"of {total} {noun}s, {join_all(parts)}"
 
 

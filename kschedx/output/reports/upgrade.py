@@ -314,7 +314,13 @@ class RolloutList(Report, kw_only=True):
         if self.together:
             return self.assessment.text(f"all {len(verdicts)} rollouts would complete")
         verdicts += (Verdict.NOT_CHECKED for _ in self.not_checked)
-        return f"{self.assessment.verdict.word}: {describe_verdict_counts(verdicts, 'rollout')}."
+        may_be_stuck = sum(
+            rollout.outcome is RolloutOutcome.AT_RISK
+            and rollout.assessment.verdict is Verdict.STUCK
+            for rollout in self.rollouts
+        )
+        counts = describe_verdict_counts(verdicts, "rollout", may_be_stuck)
+        return f"{self.assessment.verdict.word}: {counts}."
 
     @published
     def warnings(self) -> tuple[str, ...]:

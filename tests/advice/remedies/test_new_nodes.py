@@ -359,3 +359,15 @@ def test_drain_of_the_only_pool_by_its_label_gets_no_node_in_that_pool():
 
     assert "add-node" in asked(items, "simulate-drain", "a1").offered
     assert "add-node" not in asked(items, "simulate-drain", "-l", f"{POOL}=old").mentioned
+
+
+@pytest.mark.parametrize(("priority", "action"), [(0, "Add a node "), (10, "Add 5 nodes ")])
+def test_no_nodes_are_added_for_pods_that_the_queue_serves_later(priority, action):
+    items = [
+        clusters.node("n1"),
+        clusters.pod("running", "4", on="n1", priority=10),
+        clusters.pod("wanted", "3", priority=10),
+        *(clusters.pod(f"other-{number}", "3", priority=priority) for number in range(4)),
+    ]
+
+    assert action.lower() in why(items, "pod/wanted").fix("add-node").action.lower()

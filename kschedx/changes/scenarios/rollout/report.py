@@ -30,7 +30,7 @@ class RolloutOutcome(StrEnum):
     NOT_CHECKED = "not-checked"
     """The outcome depends on something that is missing from the snapshot or not modelled."""
     HELD = "held"
-    """The rollout stops on purpose, for example at a partition or because it is paused."""
+    """A setting holds the rollout, such as a pause or a partition."""
     COMPLETES = "completes"
 
     @property
@@ -143,7 +143,7 @@ class RolloutRun(Record):
     stuck: tuple[str, ...] = ()
     """The workload's pods that are not Ready at the end."""
     reason: str = ""
-    """The reason why the rollout is stuck, or why it stops on purpose, such as at a partition."""
+    """The reason why the rollout is stuck, or what holds it, such as a partition."""
     thieves: tuple[Competitor, ...] = ()
     """The pods of other workloads that took the room which the rollout had freed.
 

@@ -149,6 +149,13 @@ class Rollable(Templated, frozen=True, kw_only=True):
         """
         yield from ()
 
+    def with_higher_max_unavailable(self, limit: int) -> StrategyChange | None:
+        """Return the change that lets a rollout pass nodes that are down, or None.
+
+        Only a kind with one pod on each node keeps counting the pods of such nodes.
+        """
+        return None
+
     def one_pod_at_a_time(self) -> Self:
         """Return a copy of this OnDelete workload, changed to replace its pods one at a time.
 

@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING
 from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.stop_old_pod_first import ChangeStrategy
 from kschedx.advice.trials.search import ProposedEdits
-from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.cluster.references import ObjectIdentity
 
 if TYPE_CHECKING:
@@ -27,15 +26,15 @@ def pass_dead_nodes(goal: GoalSearch) -> Iterator[Fix]:
     run = goal.rollout.worst
     item = run.item
     down = len(run.on_dead_nodes)
-    if not (down and isinstance(item, DaemonSet) and item.has_simple_rollout):
-        return
     up = run.wanted - down
-    if run.updated >= up:
+    if not (down and item.has_simple_rollout) or run.updated >= up:
         return
     # That many of the other nodes are updated at a time as if no node were down.
     limit = down + item.max_unavailable_of(run.wanted)
-    edit = ChangeStrategy(ObjectIdentity.of(item), item.with_higher_max_unavailable(limit))
-    proposed = ProposedEdits((edit,), is_exact=True)
+    change = item.with_higher_max_unavailable(limit)
+    if change is None:
+        return
+    proposed = ProposedEdits((ChangeStrategy(ObjectIdentity.of(item), change),), is_exact=True)
     rollout = goal.simulate(proposed).rollout
     if rollout is not None and rollout.worst.updated == up:
         yield goal.tested(proposed)
