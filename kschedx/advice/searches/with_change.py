@@ -337,7 +337,7 @@ class WithChange(FixContext):
         cluster = goal.cluster
         if cron_job := goal.cron_job(self.tried.owner):
             cluster = cluster.with_objects([cron_job])
-        elif item and self._is_in_manifest:
+        elif item and (self._is_in_manifest or any(edit.follows_change for edit in self._edits)):
             cluster = cluster.with_objects([item])
             owner = template_owner(self._pod, cluster.snapshot)
             if owner is not None and owner.kind != item.kind:

@@ -38,6 +38,15 @@ def test_partition_is_lowered_after_the_change():
     assert '"partition":0' in fix.commands[0]
 
 
+def test_partition_that_the_change_itself_sets_has_a_command_too():
+    items = [*NODES, *stateful_set("db", "1", "n1", "n2", "n3")]
+
+    (fix,) = Screen.of(output_of(items, *UPGRADE, "--partition", "2")).fixes
+
+    assert '"partition":0' in fix.commands[0]
+    assert "Note" not in fix.rows
+
+
 def test_try_has_the_same_fix():
     (fix,) = tried([*NODES, *DB], "kubectl set image sts/db c=app:2").shown
 
