@@ -214,7 +214,8 @@ def simulate_upgrade(
     """Check whether a rollout or node upgrade gets stuck.
 
     For a rollout, name a workload and its change. Without a change, a rollout under way goes on,
-    or the workload is restarted. For a node upgrade, use --nodes. Exits with code 1 if it gets
+    or the workload is restarted. With --nodes, nodes are
+    upgraded instead. Exits with code 1 if it gets
     stuck in any order of events.
 
     Examples:

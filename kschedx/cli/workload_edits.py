@@ -170,6 +170,7 @@ def _parse_amounts(text: str, noun: str) -> tuple[str, dict[str, str]]:
     """
     from kschedx.model.api.quantity import QuantityError, to_milli
 
+    code = "not-requests" if noun == "requests" else "not-limits"
     container, amounts = _split_container(text)
     quantities = {}
     for amount in amounts:
@@ -177,14 +178,14 @@ def _parse_amounts(text: str, noun: str) -> tuple[str, dict[str, str]]:
         if not (resource and quantity):
             problem = f"{text!r} is not a list of {noun}"
             hint = "use cpu=2,memory=4Gi, or CONTAINER:cpu=2 if the pod has several containers"
-            raise UsageError(f"not-{noun}", problem, hint=hint)
+            raise UsageError(code, problem, hint=hint)
         try:
             is_valid = to_milli(quantity) >= 0
         except QuantityError:
             is_valid = False
         if not is_valid:
             problem = f"{quantity!r} in --{noun} is not an amount of {resource}"
-            raise UsageError(f"not-{noun}", problem, hint=_quantity_hint(resource, quantity))
+            raise UsageError(code, problem, hint=_quantity_hint(resource, quantity))
         quantities[resource] = quantity
     return container, quantities
 
