@@ -20,6 +20,7 @@ from kschedx.base.record import Record, replace
 from kschedx.model.api.cluster_autoscaler import STATUS_CONFIG_MAP
 from kschedx.model.api.event import Event
 from kschedx.model.api.meta import Condition, Object
+from kschedx.model.api.storage import StorageClass
 from kschedx.model.cluster.clock import Calendar, age_of, format_roughly
 from kschedx.model.cluster.statements import Origin, Statement
 from kschedx.model.ecosystem.event_phrases import (
@@ -53,6 +54,18 @@ _BOILERPLATE: Final = lazy_compile(
 _UID: Final = r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
 _POD_UID: Final = lazy_compile(rf'(?<=\w)\({_UID}\)| \(UID: "{_UID}"\)|_{_UID}_\d+\b')
 """Matches the UID that a kubelet or a runtime appends to a pod's name."""
+_REQUEST_ID: Final = lazy_compile(
+    r"(?i),?\s*\b(?:(?:request|correlation|trace)[ _-]?id|encoded authorization failure message)"
+    r"""["']?[:=] ?["']?[\w+/=-]{8,}["']?"""
+)
+"""Matches what a cloud's API adds to an error to identify one request, with its label."""
+_DENIAL: Final = lazy_compile(
+    r"User: \S+ is not authorized to perform: [\w:*-]+"  # AWS
+    r"|The client '[^']*' with object id '[^']*' does not have authorization to perform action \S+"
+    r"|Required '[\w.]+' permission for '[^']*'"  # Google Cloud
+    r"|User '[^']*' cannot \w+ resource '[^']*'"  # Kubernetes
+)
+"""Matches the words in which AWS, Azure, Google Cloud or RBAC say what is denied to whom."""
 _GO_VALUE: Final = lazy_compile(r"(?<![^\s:,({])[&*\w.\[\]]*[.\]]\w+\{[^{}]*\}")
 """Matches the innermost Go value in an error message, such as `net.IP{0xa, 0x28}`."""
 _LONG_VALUE: Final = lazy_compile(r"\{[^{}]{80,}\}")
@@ -160,6 +173,8 @@ class ReportedMessage(Record):
     def quote(self) -> str:
         """The message without boilerplate. A long one keeps its known phrase and its end.
 
+        If it says what is denied to whom, it keeps that instead of its end.
+
         A saved snapshot lacks the full message. The quote is then the most specific error phrase
         that kschedx recognized, such as "no space left on device".
         """
@@ -167,9 +182,12 @@ class ReportedMessage(Record):
             return quota_figures(self.text) or self.phrases[0].text.replace('"', "'")
         text = self._cleaned_text
         if len(text) > _MAX_QUOTE:
-            text = _LONG_VALUE.sub(_elide_data, text)
+            text = without_request_ids(_LONG_VALUE.sub(_elide_data, text))
         if len(text) <= _MAX_QUOTE:
             return text
+        denial = _DENIAL.search(text)
+        if denial and len(denial[0]) <= _MAX_QUOTE:
+            return self._quote_of_denial(text, denial)
 
         # Keep a head and a tail. The head starts at the clause with the known phrase, unless that
         # clause is in the tail anyway.
@@ -182,6 +200,16 @@ class ReportedMessage(Record):
         head = text[head_start : head_start + _MAX_HEAD].rpartition(" ")[0]
         tail = text[tail_start:].partition(" ")[2] or text[tail_start:]
         parts = ("..." if head_start else "", head, "...", tail)
+        return " ".join(filter(None, parts))
+
+    def _quote_of_denial(self, text: str, denial: re.Match[str]) -> str:
+        """Return the denial in `text`, after a short clause with the known phrase, if any."""
+        before = text[: denial.start()]
+        parts = []
+        clause = self._find_main_clause(before)
+        if clause and len(clause[0]) <= _MAX_GIST:
+            parts += ["..." if clause.start() else "", clause[0]]
+        parts += ["..." if before else "", denial[0], "..." if denial.end() < len(text) else ""]
         return " ".join(filter(None, parts))
 
     @property
@@ -244,6 +272,11 @@ class ReportedMessage(Record):
         return Statement(
             f"{who} {verb} {self.occurrences(calendar)}{self.quote_suffix}.", self.source
         )
+
+
+def without_request_ids(text: str) -> str:
+    """Return a message without the ids that differ each time a cloud's API gives the same error."""
+    return _REQUEST_ID.sub("", text)
 
 
 def _elide_data(match: re.Match[str]) -> str:
@@ -324,7 +357,9 @@ def repeats_container_status(report: ReportedMessage) -> bool:
 
 
 def is_refuted(report: ReportedMessage, item: Object, snapshot: Snapshot) -> bool:
-    """Return whether a report about `item` calls a ConfigMap missing, although it exists."""
+    """Return whether a report about `item` misses a ConfigMap or a StorageClass that exists."""
+    if missing_class := report.phrase(Meaning.MISSING_CLASS):
+        return any(name in snapshot.all(StorageClass) for name in missing_class.names)
     phrase = report.phrase(Meaning.MISSING_CONFIG_MAP)
     names = phrase.names if phrase else ()
     # `other_config_maps` lists the ConfigMaps in the input files whose data kschedx ignores.

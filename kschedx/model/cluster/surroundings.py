@@ -30,6 +30,7 @@ from kschedx.model.cluster.events import (
     latest_event,
     node_group_failures,
     repeats_container_status,
+    without_request_ids,
 )
 from kschedx.model.cluster.health import Fault, condition_fault, fault_of, missing_machines
 from kschedx.model.cluster.names import object_name
@@ -40,7 +41,7 @@ from kschedx.model.cluster.reported_refusals import refusal_in
 from kschedx.model.cluster.revisions import revisions_of
 from kschedx.model.cluster.statements import Origin, Statement
 from kschedx.model.cluster.views import ClusterView
-from kschedx.model.ecosystem.conditions import BAD_IF_TRUE, GOOD_IF_TRUE
+from kschedx.model.ecosystem.conditions import BAD_IF_TRUE, BUSY_IF_TRUE, GOOD_IF_TRUE
 from kschedx.model.ecosystem.event_phrases import (
     EVENT_WORDS,
     KARPENTER_COMPONENTS,
@@ -59,7 +60,7 @@ _SUCCESS: Final = lazy_compile(r"Success|Succeeded")
 _AUTOSCALER_REASONS: Final = {"NotTriggerScaleUp", "TriggeredScaleUp"}
 _CODES_WITHOUT_AUTOSCALER: Final = {"nodes-not-read", "fields-not-read"}
 """The codes of the diagnoses with which an answer says nothing about the autoscaler."""
-_VARYING_PARTS: Final = lazy_compile(r"-[a-z0-9]{5}\b|[0-9a-f]{8,}|\d+")
+_VARYING_PARTS: Final = lazy_compile(r"(?:-[0-9a-f]{4}){3}-|-[a-z0-9]{5}\b|[0-9a-f]{8,}|\d+")
 """Matches what differs between repetitions of one message: ids, numbers and the ends of names."""
 _REDUNDANT_MEANINGS: Final = {
     "class-missing": Meaning.MISSING_CLASS,
@@ -161,7 +162,7 @@ def _repetition_key(event: ReportedMessage) -> tuple[str, str]:
     """Return a key that is equal for all repetitions of an event."""
     if event.reason == _FAILED_SCALE_UP:
         return event.reason, str(event.meaning)
-    return event.reason, _VARYING_PARTS.sub("", event.text)
+    return event.reason, _VARYING_PARTS.sub("", without_request_ids(event.text))
 
 
 def _is_outdated_or_redundant(event: ReportedMessage, item: Object, cluster: ClusterView) -> bool:
@@ -172,7 +173,7 @@ def _is_outdated_or_redundant(event: ReportedMessage, item: Object, cluster: Clu
         or event.is_stale(cluster.calendar)
     ):
         return True
-    if is_refuted(event, item, cluster.snapshot):  # the "missing" ConfigMap is in the input
+    if is_refuted(event, item, cluster.snapshot):  # the "missing" object is in the input
         return True
     if isinstance(item, PersistentVolumeClaim):
         is_about_binding = event.reason in ("ProvisioningFailed", "FailedBinding")
@@ -306,7 +307,9 @@ class Surroundings(Record, dict=True):
         if isinstance(item, OtherObject):  # a custom resource that kschedx has no class for
             for condition in conditions_of(item):
                 if condition.type not in GOOD_IF_TRUE | BAD_IF_TRUE:  # its meaning is unknown
-                    yield _Ranked(_MIN_SHOWN, condition_fault(item, condition).statement(name))
+                    is_busy = condition.type in BUSY_IF_TRUE and condition.status == "True"
+                    statement = condition_fault(item, condition).statement(name)
+                    yield _Ranked(_EARLIER if is_busy else _MIN_SHOWN, statement)
 
     def _event_reports(self, item: Object, name: str, nearness: int) -> Iterator[_Ranked]:
         """Yield an object's notable events. Warnings that are over or repeated get `_EARLIER`."""

@@ -17,3 +17,5 @@ _BAD: Final = """
 """
 GOOD_IF_TRUE: Final = frozenset(_GOOD.split())
 BAD_IF_TRUE: Final = frozenset(_BAD.split())
+BUSY_IF_TRUE: Final = frozenset({"Progressing", "Reconciling"})
+"""The types that only say that a controller is not done, as is usual while a pod is Pending."""

@@ -142,3 +142,16 @@ def test_quote_has_no_pod_uid_but_the_whole_name_of_a_volume() -> None:
     message = f"pod web_shop({uid}) lacks pvc-{uid}"
 
     assert ReportedMessage.of("Failed", message).quote == f"pod web_shop lacks pvc-{uid}"
+
+
+@pytest.mark.parametrize(
+    "denial",
+    [
+        "User: arn:aws:sts::1:role/nodes is not authorized to perform: ec2:CreateVolume",
+        "Required 'compute.disks.create' permission for 'projects/shop/zones/a/disks/d'",
+    ],
+)
+def test_a_shortened_message_keeps_what_was_denied_to_whom(denial: str) -> None:
+    message = f"{'a word ' * 40}: {denial} {'a word ' * 40}, request id: 0f3a9c1e-77b2"
+
+    assert denial in ReportedMessage.of("ProvisioningFailed", message).quote
