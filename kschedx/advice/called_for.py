@@ -76,6 +76,7 @@ def ignores_correction(candidate: Fix, problem: Problem, others: Sequence[Fix]) 
     # Dropping an affinity accepts every value that widening it would.
     compared = others if DropNodeAffinity.code in candidate.codes else [candidate]
     accepts_excluded_value = any(WidenNodeAffinity.code in other.codes for other in compared)
+    adds_labelled_node = any(isinstance(edit, AddNode) and edit.labels for edit in candidate.edits)
     for other in others:
         if _tolerates_deliberate_taint(other.edits[0], problem):
             continue
@@ -83,9 +84,12 @@ def ignores_correction(candidate: Fix, problem: Problem, others: Sequence[Fix]) 
         if other.solves_problem and (other.remedy_kind in _CORRECTIONS or restores_label):
             return True
         # A new label counts as a correction if it also places the pods of other workloads, or if
-        # it keeps the pod away from a label value that its affinity leaves out.
+        # it keeps the pod away from a label value that its affinity leaves out. It also makes a new
+        # node with that label needless.
         if _works_with_labels_alone(other) and (
-            other.trial.other_placed_count or accepts_excluded_value
+            other.trial.other_placed_count
+            or accepts_excluded_value
+            or (adds_labelled_node and not (other.rule or other.harm))
         ):
             return True
     return False

@@ -80,3 +80,12 @@ def test_each_value_of_a_lost_label_gets_its_own_node(name):
     card = why([clusters.node("n1"), clusters.node("n2"), *pods], f"default/{name}")
 
     assert card.shown[0].action.startswith("Label n1 with tier=a, and label n2 with tier=b")
+
+
+def test_new_node_with_the_label_is_needless_if_a_node_can_be_labelled():
+    web = deployment("web", "1", "", nodeSelector={"ingress-ready": "true"})
+
+    card = why([clusters.node("n1"), clusters.node("n2"), *web])
+
+    assert "label-node" in card.offered
+    assert "add-node" not in card.offered
