@@ -10,7 +10,7 @@ from typing import Final
 
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
-from kschedx.base.words import inflect, join_few_names
+from kschedx.base.words import inflect, join_all, join_few_names
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.references import ObjectName
 
@@ -20,6 +20,8 @@ _TIMING_FIELDS: Final = frozenset(
     {"concurrencyPolicy", "schedule", "startingDeadlineSeconds", "timeZone"}
 )
 """The fields that say when pods run, and cannot keep them from working."""
+_MAX_NAMED: Final = 3
+"""The most objects that a clause names one by one."""
 
 
 class Assumption(Record):
@@ -72,7 +74,7 @@ def _assumes_row(clause: str, if_not: str) -> Row:
 
 
 def _clauses(assumptions: Sequence[Assumption]) -> Iterator[str]:
-    """Yield a clause on the new images and a clause on the changed fields, if there are any."""
+    """Yield a clause on the new images and clauses on the changed objects, if there are any."""
     images = list(dict.fromkeys(image for assumption in assumptions for image in assumption.images))
     if len(images) == 1:
         name_and_tag = images[0].rpartition("/")[2].partition("@")[0]  # no registry, no digest
@@ -81,17 +83,22 @@ def _clauses(assumptions: Sequence[Assumption]) -> Iterator[str]:
         yield f"{len(images)} new images exist and start"
 
     changed = [assumption for assumption in assumptions if assumption.fields]
-    if not changed:
-        return
-    names = join_few_names([str(assumption.object) for assumption in changed])
-    verb = inflect(len(changed), "works", "work")
-    if all(assumption.has_pods for assumption in changed):
-        # "It" refers to the image, if the only new image belongs to the only changed object.
-        subject = "it" if len(images) == len(changed) == 1 and changed[0].images else names
-        fields = list(dict.fromkeys(field for assumption in changed for field in assumption.fields))
-        yield f"{subject} {verb} with the new {join_few_names(fields)}"
-    else:
-        yield f"{names} {verb} as written"
+    if workloads := [assumption for assumption in changed if assumption.has_pods]:
+        # "It" refers to the image, if the only new image belongs to the only changed workload.
+        is_of_image = len(images) == len(workloads) == 1 and workloads[0].images
+        subject = "it works" if is_of_image else _subject_and_verb(workloads, "workload")
+        fields = dict.fromkeys(field for assumption in workloads for field in assumption.fields)
+        yield f"{subject} with the new {join_few_names(list(fields))}"
+    if others := [assumption for assumption in changed if not assumption.has_pods]:
+        yield f"{_subject_and_verb(others, 'object')} as written"
+
+
+def _subject_and_verb(assumptions: Sequence[Assumption], noun: str) -> str:
+    """Return words such as "Service a works", or "Service a and 4 other objects work"."""
+    names = [str(assumption.object) for assumption in assumptions]
+    if len(names) > _MAX_NAMED:
+        names = [names[0], f"{len(names) - 1} other {noun}s"]
+    return f"{join_all(names)} {inflect(len(assumptions), 'works', 'work')}"
 
 
 def _describe_worst_case(assumptions: Sequence[Assumption]) -> str:

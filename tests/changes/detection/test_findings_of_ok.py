@@ -108,3 +108,11 @@ def test_an_ok_of_check_names_the_workloads_that_roll_out(tmp_path, image, rolls
 
     assert out.startswith("OK")
     assert ("It rolls out StatefulSet app/a." in out) is rolls
+
+
+def test_many_objects_that_are_assumed_to_work_are_counted_as_objects(tried):
+    old, new = ([named("ConfigMap", name, data={"mode": mode}) for name in "abcd"] for mode in "ab")
+
+    out = tried([*DB, *old], applying(*new))
+
+    assert "that ConfigMap app/a and 3 other objects work as written" in out
