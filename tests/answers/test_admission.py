@@ -297,3 +297,10 @@ def test_queues_shows_cluster_queues_beside_those_of_volcano():
     assert len(report["queues"]) >= 2
     assert [gpus["vision"][key] for key in ("nominal", "used", "borrowed", "free")] == [8, 12, 4, 4]
     assert [queue["waiting"] for queue in report["clusterQueues"]] == [2, 0]
+
+
+def test_fix_after_which_a_job_only_waits_for_its_turn_says_that_kueue_can_admit_it():
+    out = flat(ask("why", "job/ml/huge", *EXAMPLE).out)
+
+    assert "Result Kueue can admit it once other jobs end" in out
+    assert "it still waits" not in out

@@ -31,6 +31,8 @@ def queue_rows(outcome: Outcome, end_state: QueueEndState) -> Iterator[Row]:
 def _describe_achievement(outcome: Outcome, end_state: QueueEndState) -> str:
     """Return whether the job gets quota and, as far as that was checked, whether it gets nodes."""
     obstacle = outcome.stop.reason if outcome.stop else ""
+    if end_state.waits_for_turn:
+        return f"Kueue can admit it once other jobs end, but for now {obstacle}"
     if end_state.stage is AdmissionStage.WAITS:
         return f"it still waits: {obstacle}"
     if obstacle:

@@ -254,6 +254,8 @@ class QueueEndState(Record):
     """The names of the jobs that Kueue evicts to admit the workload."""
     preempts: Hidden[bool] = False
     """Whether `rescue` is the scheduler's preemption."""
+    waits_for_turn: Hidden[bool] = False
+    """Whether the queue has enough quota for the workload, and other jobs only use it for now."""
 
 
 class DrainEndState(Record):

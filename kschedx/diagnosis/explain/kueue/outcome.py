@@ -9,7 +9,7 @@ the record by which all fixes are judged.
 from collections.abc import Iterable
 
 from kschedx.base.record import replace
-from kschedx.diagnosis.explain.kueue.diagnoses import AdmissionNotChecked
+from kschedx.diagnosis.explain.kueue.diagnoses import AdmissionNotChecked, QuotaUsed
 from kschedx.diagnosis.explain.kueue.diagnosis import AdmissionDiagnosis
 from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence
 from kschedx.model.cluster.references import ObjectName
@@ -62,7 +62,9 @@ def admission_outcome(
             stop = Stop(StopCode.NO_NODE, reason=after.fit.reason)
         end_state = replace(end_state, stage=AdmissionStage.ADMISSIBLE)
         return replace(outcome, stop=stop, queue=end_state)
-    return replace(outcome, stop=Stop(StopCode.QUEUED, reason=diagnosis.reason(after)))
+    end_state = replace(end_state, waits_for_turn=isinstance(diagnosis, QuotaUsed))
+    stop = Stop(StopCode.QUEUED, reason=diagnosis.reason(after))
+    return replace(outcome, stop=stop, queue=end_state)
 
 
 def _outcome_with_quota(
