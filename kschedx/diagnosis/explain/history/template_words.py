@@ -145,8 +145,15 @@ def describe_changes(
 ) -> str:
     """Return the `main` change in words, and say so if `changes` has others too."""
     words = _describe_change(main, old, new)
-    has_others = any(_describe_change(change, old, new) != words for change in changes)
+    others = (change for change in changes if not _is_matching_limit(change, main))
+    has_others = any(_describe_change(change, old, new) != words for change in others)
     return f"{words}, among other changes" if has_others else words
+
+
+def _is_matching_limit(change: TemplateFieldChange, main: TemplateFieldChange) -> bool:
+    """Return whether `main` sets a request, and `change` sets its limit to the same amount."""
+    limit_path = main.path.replace(".requests.", ".limits.")
+    return is_request_change(main) and (change.path, change.after) == (limit_path, main.after)
 
 
 def _describe_change(change: TemplateFieldChange, old: PodTemplate, new: PodTemplate) -> str:
