@@ -116,5 +116,5 @@ def test_no_option_works_by_making_the_command_fail(tmp_path):
 
     assert risks_of(report) == {"no-restart default/web"}
     assert [fix["action"] for fix in report["fixes"]] == [
-        'Remove what it objects to from the pod template: "hostPath volumes"'
+        'Remove "hostPath volumes" from the pod template'
     ]

@@ -190,8 +190,8 @@ def _pod_security_action(diagnosis: PodSecurityViolated, evidence: Evidence) -> 
     refusal = diagnosis.refusal(evidence)
     rules = refusal.rules if isinstance(refusal, SecurityRefusal) else ()
     if len(rules) == 1 and not rules[0].is_required:
-        return f'Remove what it objects to from the pod template: "{rules[0].reason}"'
-    return "Change what it objects to in the pod template"
+        return f'Remove "{rules[0].reason}" from the pod template'
+    return "Change the pod template so that Pod Security allows it"
 
 
 def pod_security_violated_steps(

@@ -345,11 +345,12 @@ class SpreadBlocked(Diagnosis):
             cordons = cordon_clause(self.nodes, evidence)
             if cordons:
                 return f"its spread rule only allows {places}, where {cordons}"
-        if self._is_per_node:
-            subject = "which"
-        else:
-            subject = inflect(len(self.nodes), f"whose only node {self.nodes[0]}", "whose nodes")
-        return f"its spread rule only allows {places}, {subject} {obstacle or 'cannot take it'}"
+        obstacle = obstacle or "cannot take it"
+        if self._is_per_node:  # "only allows these nodes" would read like a node selector
+            places = inflect(len(self.nodes), places, f"one of {places}")
+            return f"its spread rule needs the next pod on {places}, which {obstacle}"
+        subject = inflect(len(self.nodes), f"whose only node {self.nodes[0]}", "whose nodes")
+        return f"its spread rule only allows {places}, {subject} {obstacle}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         noun = topology_noun(self.topology_key)
