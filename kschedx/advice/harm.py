@@ -427,9 +427,11 @@ def is_deep_cut(edit: Edit) -> TypeGuard[LowerAmount]:
     """Return whether the edit cuts a resource request by more than half.
 
     Correcting a wrong unit does not count, nor does copying from another replica or revision, nor
-    giving up what is not used.
+    giving up what is not used, nor keeping a part of an increase.
     """
-    if isinstance(edit, LowerRequest) and (edit.takes_nothing_away or edit.is_unused):
+    if isinstance(edit, LowerRequest) and (
+        edit.takes_nothing_away or edit.is_unused or edit.keeps_part_of_increase
+    ):
         return False
     return isinstance(edit, LowerRequest | LowerPodRequest) and edit.after * 2 < edit.before
 

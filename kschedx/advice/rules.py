@@ -323,7 +323,7 @@ FIX_RULES: Final = (
     ),
     FixRule(
         "request-can-be-met",
-        "It takes over a quarter from a request that is not new, and that a node can hold.",
+        "It cuts a request by more than a quarter, although a node could hold all or most of it.",
         is_outdone=cuts_request_that_can_be_met,
         keeps_detail=True,
     ),

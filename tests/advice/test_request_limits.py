@@ -24,7 +24,9 @@ def test_request_that_replaces_a_default_gets_no_second_limit(cut, expected):
     cluster = ClusterView.of(stored, setup().scheduler.accounting)
     (wanted,) = stored.all(Pod).values()
 
-    rows = highest_request_rows((cut,), lambda edits: edits[0].after <= 2930, wanted, cluster)
+    rows = highest_request_rows(
+        (cut,), lambda edits: edits[0].after <= 2930, lambda _: None, wanted, cluster
+    )
 
     assert [row.text for row in rows] == expected
 
@@ -44,5 +46,5 @@ def test_amount_that_would_fit_does_so_for_the_old_pods_of_on_delete_too():
 
     card = why([*nodes, item, old_pod, new_pod], "sts/db")
 
-    assert "up to 3 would fit too" in card.fix("lower-request+recreate-pods").text
+    assert "up to 3 cpu would fit too" in card.fix("lower-request+recreate-pods").text
     assert card.fix("add-node").action.startswith("Add 2 nodes")

@@ -177,6 +177,9 @@ class SetResources(PodEdit):
     def proviso(self) -> str:
         return "if the app can do with that" if self.side == "limits" else ""
 
+    def proviso_in_note(self, wording: Wording) -> str:
+        return "if the app can do with that limit" if self.proviso else ""
+
     def apply_to_pod(self, pod: Pod) -> Pod:
         return pod.with_containers(self._apply_to_container)
 

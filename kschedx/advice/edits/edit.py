@@ -314,6 +314,10 @@ class Edit(Record):
         """Return `proviso`, or "" if the fix's pod shows that the proviso is met."""
         return self.proviso
 
+    def proviso_in_note(self, wording: Wording) -> str:
+        """Return `open_proviso` in words that are clear without the edit's clause before them."""
+        return self.open_proviso(wording)
+
     def lost_data(self, pod: Pod) -> Iterator[str]:
         """Yield a clause on the data that the pod no longer has after the edit."""
         return iter(())

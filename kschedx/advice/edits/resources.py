@@ -10,6 +10,7 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections.abc import Callable, Iterator, Sequence
 from functools import lru_cache
+from itertools import compress
 from typing import ClassVar, Final, Self
 
 from kschedx.advice.edits.edit import Cost, Edit, PodEdit, Step, Wording
@@ -151,6 +152,13 @@ class LowerRequest(LowerAmount, PodEdit):
     """Whether the measured usage of the workload's pods shows that they need no more."""
     lowers_pod_request: bool = False
     """Whether the pod-level request follows, as the API server sums it from the containers."""
+    earlier: int = 0
+    """The request before the workload's change raised it; 0 if that is not known."""
+
+    @property
+    def keeps_part_of_increase(self) -> bool:
+        """Whether the pods are known to get more than they had before the workload's change."""
+        return 0 < self.earlier < self.after
 
     @property
     def remedy(self) -> RemedyKind:
@@ -201,18 +209,24 @@ class LowerRequest(LowerAmount, PodEdit):
         targets = [f"{amount} {cut.resource}" for cut, amount in zip(cuts, amounts, strict=True)]
         with_limits = [cut.lowers_limit(wording) for cut in cuts]
         fields = "requests and limits" if all(with_limits) else "requests"
-        if any(with_limits) and not all(with_limits):
-            fields = "resources"  # the diff shows which limits follow
+        limited = list(dict.fromkeys(cut.resource for cut in compress(cuts, with_limits)))
+        some_limits = limited and not all(with_limits)
+        suffix = f" (and the {join_all(limited)} limit with it)" if some_limits else ""
         if all(cut.container == self.container for cut in others):
-            return f"lower the {fields} of {self._name_target(wording)} to {join_all(targets)}"
+            return (
+                f"lower the {fields} of {self._name_target(wording)} to {join_all(targets)}{suffix}"
+            )
         targets_with_containers = [
             f"{target} in {cut.container}" for cut, target in zip(cuts, targets, strict=True)
         ]
-        return f"lower the {fields} to {join_all(targets_with_containers)}"
+        return f"lower the {fields} to {join_all(targets_with_containers)}{suffix}"
 
     @property
     def proviso(self) -> str:
         return "" if self.takes_nothing_away or self.is_unused else "if the app can do with that"
+
+    def proviso_in_note(self, wording: Wording) -> str:
+        return "if the app can do with the lower request" if self.proviso else ""
 
     def rows(self, wording: Wording) -> Iterator[Row]:
         if self.replaces_default:
@@ -280,7 +294,7 @@ class LowerRequest(LowerAmount, PodEdit):
             after = request_of(stored.template.spec, container.name, self.resource)
         if not 0 < after < before:
             return None
-        cut = replace(self, container=container.name, before=before, after=after)
+        cut = replace(self, container=container.name, before=before, after=after, earlier=0)
         # Only `self` has been checked for harm, so the new cut must not be of a worse kind.
         return cut if cut.remedy <= self.remedy or self.takes_nothing_away else None
 

@@ -6,8 +6,8 @@ cut back. A cut of over a quarter is shown by default only if no empty node coul
 or if the workload's own change has raised it. No cut goes below twice the measured use, except to
 keep what the workload ran with.
 
-`put_back.py` proposes the request from before a change, and `lower_idle_request` proposes a cut
-that the measured use justifies.
+`put_back.py` proposes the request from before a change, `smaller_increase.py` a part of that
+change, and `lower_idle_request` a cut that the measured use justifies.
 
 A quota's refusal has a `need`, the amount that one pod takes, only if the quota is full. Otherwise
 the pod lacks a required field.
@@ -33,6 +33,7 @@ from kschedx.advice.edits.resources import (
 )
 from kschedx.advice.edits.workloads import SetStrategy
 from kschedx.advice.fix import Fix
+from kschedx.advice.harm import is_deep_cut
 from kschedx.advice.problem import Problem, UserChange
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedies.set_resources import refused_container
@@ -309,9 +310,12 @@ def cuts_request_that_can_be_met(candidate: Fix, problem: Problem, others: Seque
     """Return whether a fix takes over a quarter from a request that a node could meet.
 
     A cut does not count if the workload is new, if the fix repairs the proved cause, if the metrics
-    show that the amount is unused, or if the workload keeps the request that it ran with.
+    show that the amount is unused, or if the workload keeps the request that it ran with. A deep
+    cut of a request that is only a little too large for the nodes counts for a new workload too.
     """
     edited = _problem_of_edited_workload(candidate, problem)
+    if any(_is_out_of_proportion(edit, edited or problem) for edit in candidate.edits):
+        return True
     if edited is None or edited.is_new_workload or candidate.repairs_cause:
         return False
     if not (edited.evidence or edited.exceeds_quota):
@@ -330,6 +334,14 @@ def cuts_request_that_can_be_met(candidate: Fix, problem: Problem, others: Seque
         if edit.resource not in too_large_for_any_node and not _keeps_earlier_request(edit, edited):
             return True
     return False
+
+
+def _is_out_of_proportion(edit: Edit, problem: Problem) -> bool:
+    """Return whether an edit takes over half of a request that an empty node could nearly meet."""
+    shortage = problem.evidence.shortage if problem.evidence else None
+    if shortage is None or not is_deep_cut(edit) or _keeps_earlier_request(edit, problem):
+        return False
+    return shortage.barely_exceeds_all(edit.resource)
 
 
 def cuts_request_in_use(candidate: Fix, problem: Problem) -> bool:
@@ -353,12 +365,16 @@ def cuts_request_in_use(candidate: Fix, problem: Problem) -> bool:
         use = ContainerUse.of(edited_pod, container, cut.resource, cluster)
         if use is None:
             continue
+        is_own_cut = cut is edit
+        # The pods get more than they ran with, and their use stays well below that.
+        is_still_raised = isinstance(cut, LowerRequest) and cut.keeps_part_of_increase
+        if is_own_cut and is_still_raised and use.highest <= _NEARLY_USED_UP * cut.after:
+            continue
         has_no_spare_room = HEADROOM * use.highest > cut.before
         if has_no_spare_room or use.highest > cut.after:
             return True
         # A cap on an autoscaler states its own harm. A cut that only goes back to what the pod's
         # own workload had needs no more evidence.
-        is_own_cut = cut is edit
         if isinstance(cut, CapRequest) or (is_own_cut and _keeps_earlier_request(cut, problem)):
             continue
         # `least_request` is the lowest request that the measured use justifies.
@@ -393,7 +409,7 @@ def _keeps_earlier_request(edit: LowerAmount, problem: Problem) -> bool:
     """
     if not isinstance(edit, LowerRequest):
         return False
-    if edit.takes_nothing_away:
+    if edit.takes_nothing_away or edit.keeps_part_of_increase:
         return True
     if problem.earlier_template is not None:
         return (

@@ -121,7 +121,7 @@ def _put_back(
         return None
     item = edit.change.item
     earlier = edit.change.item_without(edit.parts).template.spec
-    cuts = _cuts_back_to(item.template.spec, earlier, evidence.pod, evidence.snapshot)
+    cuts = cuts_back_to(item.template.spec, earlier, evidence.pod, evidence.snapshot)
     is_too_low = any(
         is_earlier_request_too_low(cut, evidence.pod, evidence.cluster) for cut in cuts
     )
@@ -147,7 +147,7 @@ def _propose(search: RemedySearch) -> Iterator[Proposal]:
     ]
     cuts = tuple(
         cut
-        for cut in _cuts_back_to(spec, earlier.spec, search.pod, search.cluster.snapshot)
+        for cut in cuts_back_to(spec, earlier.spec, search.pod, search.cluster.snapshot)
         if not is_earlier_request_too_low(cut, search.pod, search.cluster)
     )
     choices: list[Edits] = [(PutFieldsBack((name,), earlier.spec),) for name in changed]
@@ -182,7 +182,7 @@ def _field_value(spec: PodSpec, name: str) -> object:
     return value
 
 
-def _cuts_back_to(
+def cuts_back_to(
     spec: PodSpec, earlier: PodSpec, pod: Pod, snapshot: Snapshot
 ) -> Iterator[LowerRequest]:
     """Yield an edit that restores each request that is higher in `spec` than in `earlier`."""

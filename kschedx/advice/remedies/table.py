@@ -46,6 +46,7 @@ REMEDIES: Final = (
     RemedyEntry("label_node"),
     RemedyEntry("fit_device_request"),
     RemedyEntry("lower_request"),
+    RemedyEntry("smaller_increase"),
     RemedyEntry("raise_max_pods"),
     RemedyEntry("change_host_port"),
     RemedyEntry("provide_claim"),

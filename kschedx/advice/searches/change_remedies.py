@@ -227,7 +227,11 @@ class ChangeSolver(Solver[ProposedEdits]):
 
         new_pods = goal.rollout and goal.rollout.worst.new_pods
         pod = new_pods[0].pod if new_pods else goal.pod(proposed.owner)
-        rows = list(highest_request_rows(edits, is_enough, pod, goal.cluster))
+
+        def outcome_of(variant: Edits) -> Outcome:
+            return goal.simulate(replace(proposed, edits=variant)).outcome
+
+        rows = list(highest_request_rows(edits, is_enough, outcome_of, pod, goal.cluster))
         lasting_edits = (
             edits if proposed.is_exact else self._edits_that_last(replace(proposed, edits=edits))
         )

@@ -51,14 +51,16 @@ def find_lasting_cut(edits: Edits, lasts: Callable[[Edits], bool]) -> Edits:
     """Return the mildest deeper cut of a request with which the next rollout completes too.
 
     `lasts` tests that. The result is `edits` if they are not one cut of a request, or if no deeper
-    cut lasts. A deeper cut must keep half of the request, and must remain the same kind of fix.
+    cut lasts. A deeper cut must remain the same kind of fix. It must keep a part of the increase if
+    the cut knows the earlier request, and otherwise half of the request.
     """
     cut = edits[0]
     if len(edits) > 1 or not isinstance(cut, LowerRequest) or cut.takes_nothing_away:
         return edits
     choices: list[Edits] = []
     for amount in lower_request_amounts(cut.resource, cut.before):
-        if amount < cut.after and 2 * amount >= cut.before:
+        keeps_enough = amount > cut.earlier if cut.earlier else 2 * amount >= cut.before
+        if amount < cut.after and keeps_enough:
             deeper_cut = replace(cut, after=amount)
             if deeper_cut.remedy is cut.remedy:
                 choices.append((deeper_cut,))

@@ -283,9 +283,12 @@ class OutcomeSimulator:
         if goal.is_matched_by(self.of((), pod)):
             return self.tested(fix, pod)
 
-        def is_enough(milder_edits: Edits) -> bool:
+        def outcome_of(milder_edits: Edits) -> Outcome | None:
             as_good = WantedOutcome.REACHES_GOAL if goal.victims else WantedOutcome.WITHOUT_VICTIMS
-            milder_outcome = self._without_next_rollout(milder_edits, pod, as_good)
+            return self._without_next_rollout(milder_edits, pod, as_good)
+
+        def is_enough(milder_edits: Edits) -> bool:
+            milder_outcome = outcome_of(milder_edits)
             if milder_outcome is not None and (may_grow or has_extra_nodes):
                 milder_outcome = replace(milder_outcome, added_nodes=())
             return goal.is_matched_by(milder_outcome)
@@ -296,7 +299,7 @@ class OutcomeSimulator:
         fix = self.tested(fix, pod)
         if is_costly:  # The refinements below would take many more simulations.
             return fix
-        fix = fix.with_rows(*highest_request_rows(edits, is_enough, pod, self.cluster))
+        fix = fix.with_rows(*highest_request_rows(edits, is_enough, outcome_of, pod, self.cluster))
         return self._with_lasting_amount(fix, pod, goal)
 
     def _scale_up_if_short(self, edits: Edits, outcome: Outcome | None) -> Edits:

@@ -6,18 +6,21 @@ search follows only if those do not settle it.
 """
 
 from bisect import bisect_left
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
+from kschedx.advice.edits.deletions import RecreatePods
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.base.record import replace
+from kschedx.base.words import join_few_names
 from kschedx.base.work import MAX_EXTRA_WORK, extra_work_limit_in_allowance
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, MEMORY, format_exact
 from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.cluster.views import ClusterView
+from kschedx.replay.simulate.outcome import Outcome
 
 _STEPS: Final = {CPU: 1, MEMORY: 2**20}
 """The precision of the search for each resource: 1m of cpu, and 1Mi of memory."""
@@ -30,16 +33,21 @@ MAX_WORK_OF_TRIAL: Final = MAX_EXTRA_WORK // 16
 
 
 def highest_request_rows(
-    edits: Edits, is_enough: Callable[[Edits], bool], pod: Pod, cluster: ClusterView
+    edits: Edits,
+    is_enough: Callable[[Edits], bool],
+    outcome_of: Callable[[Edits], Outcome | None],
+    pod: Pod,
+    cluster: ClusterView,
 ) -> Iterator[Row]:
     """Yield a note with the highest request that `is_enough` accepts, if `edits` are one cut.
 
-    The cut must be enough as it is, and must not be with the next higher round amount. Nothing is
-    yielded if the search runs out of work.
+    The deletion of stuck pods may follow the cut. The cut must be enough as it is, and must not be
+    with the next higher round amount. Nothing is yielded if the search runs out of work.
+    `outcome_of` simulates edits, which tells whether a still higher request evicts pods.
     """
-    if len(edits) != 1:
+    if not edits or not all(isinstance(edit, RecreatePods) for edit in edits[1:]):
         return
-    cut = edits[0]
+    cut, *deletions = edits
     if not isinstance(cut, LowerRequest) or cut.resource not in _STEPS:
         return
     # The correction of a mistake needs the container's real amount, and not the most that fits.
@@ -49,7 +57,7 @@ def highest_request_rows(
     is_out_of_work = extra_work_limit_in_allowance(_SHARE_OF_WORK)
 
     def fails(amount: int) -> bool:
-        return is_out_of_work() or not is_enough((replace(cut, after=amount),))
+        return is_out_of_work() or not is_enough((replace(cut, after=amount), *deletions))
 
     # From here on, `low` is known to fit, and `high` is known not to.
     low = cut.after
@@ -68,10 +76,29 @@ def highest_request_rows(
     if low + step < high and not fails(low + step):
         amounts = range(low + step, high, step)
         low = amounts[bisect_left(amounts, x=True, lo=1, key=fails) - 1]
-    if not is_out_of_work():
-        most = format_exact(cut.resource, low)
-        text = f"up to {most} would fit too" if low > cut.after else f"{most} is the most that fits"
-        yield Row(Label.NOTE, text, is_replayed=True)
+    if is_out_of_work():
+        return
+    above_limit = (replace(cut, after=low + step), *deletions)
+    victims = _new_victims(outcome_of(edits), outcome_of(above_limit))
+    yield Row(Label.NOTE, _describe_limit(cut, low, victims), is_replayed=True)
+
+
+def _new_victims(with_fix: Outcome | None, above_limit: Outcome | None) -> list[str]:
+    """Return the workloads that lose pods just above the limit, if the fix itself evicts none."""
+    if with_fix is None or with_fix.victims or above_limit is None:
+        return []
+    return list(dict.fromkeys(str(loss.workload) for loss in above_limit.preempted))
+
+
+def _describe_limit(cut: LowerRequest, limit: int, victims: Sequence[str]) -> str:
+    """Return the note on the highest request, and on the workloads that a higher one would hit."""
+    evictions = f"may evict pods of {join_few_names(victims)}" if victims else ""
+    if limit <= cut.after:
+        return f"a higher request {evictions or 'does not fit'}"
+    amount = format_exact(cut.resource, limit)
+    if amount.isdigit():  # a bare number could be read as millicores
+        amount += f" {cut.resource}"
+    return f"up to {amount} would fit too" + (f", but above that it {evictions}" if victims else "")
 
 
 def _guess_limits(cut: LowerRequest, pod: Pod, cluster: ClusterView) -> Iterator[int]:

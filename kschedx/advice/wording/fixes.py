@@ -138,7 +138,8 @@ def _describe_action(fix: Fix, wording: Wording) -> tuple[str, tuple[Row, ...]]:
     if len(clauses) == len(provisos) == 1:
         clauses = [f"{clauses[0]}, {provisos[0]}"]
     elif provisos:
-        notes.append(Row(Label.NOTE, f"only {', and '.join(provisos)}"))
+        in_note = dict.fromkeys(filter(None, (edit.proviso_in_note(wording) for edit in edits)))
+        notes.append(Row(Label.NOTE, f"only {', and '.join(in_note)}"))
 
     follow_ups = list(dict.fromkeys(recreation_clauses(fix.steps, wording)))
     if follow_ups and len(clauses) > 1:  # The sentence is long enough already.

@@ -1,13 +1,14 @@
 """The In use row, and the fix that lowers a request which is not used."""
 
 import json
+import re
 
 import pytest
 
 from kschedx.model.snapshot.files.yaml_values import read_value
 from tests.advice.cards import Card
 from tests.questions import ask
-from tests.screens import Screen
+from tests.screens import Screen, flat
 
 WIKI = {"kind": "Deployment", "name": "wiki"}
 
@@ -107,7 +108,8 @@ def test_holder_of_little_room_is_not_named(idle):
 
     rows = Screen.of(idle.text()).rows
 
-    assert rows["In use"].endswith("requested on apps-1")
+    assert "In use" not in rows
+    assert "requested on apps-1" in flat(idle.text("checkout", "--details"))
     assert "docs/wiki" in rows["Used by"]
 
 
@@ -362,5 +364,6 @@ def test_failed_metrics_still_allow_the_earlier_request(idle):
     screen = Screen.of(ask("try", "-f", str(idle.file), change).out)
 
     assert screen.rows["In use"].startswith("not known")
-    assert not any("if the app" in fix.action for fix in screen.fixes)
+    amounts = re.findall(r"from 3000m to (\d+)m", " ".join(fix.action for fix in screen.fixes))
+    assert min(map(int, amounts)) == 400
     assert any(fix.action.endswith("from 3000m to 400m") for fix in screen.fixes)

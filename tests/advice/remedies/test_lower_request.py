@@ -2,8 +2,8 @@
 
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.changes.scenarios.rollout.change import with_requests
-from tests.advice.cards import applied, in_why_and_try, of_cell, of_new_workload, why
-from tests.advice.objects import limit_range
+from tests.advice.cards import applied, in_why_and_try, of_cell, of_new_workload, output_of, why
+from tests.advice.objects import limit_range, with_container
 from tests.replay.simulate.clusters import (
     choice,
     cluster,
@@ -14,6 +14,7 @@ from tests.replay.simulate.clusters import (
     workload,
 )
 from tests.replay.simulate.stuck_restarts import TWO_NODES, fix_with
+from tests.screens import flat
 
 
 def test_a_daemon_sets_request_is_lowered_until_it_fits_the_fullest_node() -> None:
@@ -69,3 +70,33 @@ def test_earlier_number_in_a_larger_unit_is_corrected_and_gets_no_larger_nodes(c
     assert card.shown[0].kind == "correct-value"
     assert card.shown[0].action.endswith("from 512Gi to 512Mi")
     assert "add-node" not in card.offered
+
+
+def test_request_that_is_a_little_too_large_is_not_cut_to_what_a_full_node_has_left():
+    full_node = [node("n1"), *daemon_set("logs", "300m", "n1"), *deployment("db", "3200m", "n1")]
+    items = [*full_node, *deployment("web", "3800m", "")]
+
+    card = why(items)
+    screen = flat(output_of(items, "why", "deploy/web"))
+
+    assert card.shown[0].codes == "add-node"
+    assert card.detail("lower-request").rule == "request-can-be-met"
+    assert "and at most 3700m cpu after its DaemonSets" in screen
+
+
+def test_title_names_the_limit_that_follows_only_one_of_two_requests():
+    resources = {"requests": {"cpu": "6", "memory": "20Gi"}, "limits": {"memory": "20Gi"}}
+    web = with_container(deployment("web", "6", ""), resources=resources)
+
+    action = why([node("n1"), *web]).fix("lower-request").action
+
+    assert "memory (and the memory limit with it)" in action
+
+
+def test_note_of_a_fix_with_two_edits_says_what_the_app_must_do_with():
+    tainted = node("n1") | {"spec": {"taints": [{"key": "team", "effect": "NoSchedule"}]}}
+
+    card = why([tainted, *deployment("web", "4500m", "")])
+
+    (fix,) = (each for each in card.shown if "lower-request" in each.codes)
+    assert "only if the app can do with the lower request" in fix.text

@@ -66,7 +66,7 @@ def measured_use_rows(
     yield from idle_rows
     for resource in lacking:
         if node_total := _row_on_whole_node(shortage.closest_node, resource, evidence):
-            yield node_total.as_detail() if workload_rows or idle_rows else node_total
+            yield node_total.as_detail()  # it names nobody whose request could be lowered
     yield from (row.as_detail() if idle_rows else row for row in used_by)
 
 

@@ -314,7 +314,8 @@ def _slots_row(shortage: Shortage, place: str) -> Row:
 def _size_rows(shortage: Shortage, resources: Sequence[str], evidence: Evidence) -> Iterator[Row]:
     """Yield the size of the largest node, for `resources` of which the pod needs too much.
 
-    If the pod would fit that node but for its DaemonSets, also yield what those take.
+    If the pod nearly fits, the row says how much that node's DaemonSets leave. If it would fit but
+    for them, also yield what they take.
     """
     where = f"on the largest node{evidence.node_scope_text}"
     if len(shortage.nodes) == 1:
@@ -324,7 +325,16 @@ def _size_rows(shortage: Shortage, resources: Sequence[str], evidence: Evidence)
     nodes = {name: evidence.cluster.nodes[shortage.roomiest_node(name)] for name in resources}
     sizes = {name: node.allocatable.get(name, 0) for name, node in nodes.items()}
     if amounts := [evidence.unit(name).amount(size) for name, size in sizes.items()]:
-        yield Row(Label.FOUND, f"{join_all(amounts)} allocatable {where}", is_replayed=True)
+        text = f"{join_all(amounts)} allocatable {where}"
+        usable = [
+            evidence.unit(name).amount(shortage.most_usable(name))
+            for name, size in sizes.items()
+            if shortage.most_usable(name) < size
+            and (shortage.need(name) <= size or shortage.barely_exceeds_all(name))
+        ]
+        if usable:
+            text += f", and at most {join_all(usable)} after its DaemonSets"
+        yield Row(Label.FOUND, text, is_replayed=True)
     for name, size in sizes.items():
         pods = [pod for pod in nodes[name].daemon_pods if pod.requests.get(name)]
         if pods and shortage.need(name) <= size:

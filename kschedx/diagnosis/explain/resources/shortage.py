@@ -21,6 +21,8 @@ from kschedx.replay.engine.causes.room import InsufficientResource, TooManyPods,
 from kschedx.replay.engine.traces import Traces
 
 _LACK_OF_ROOM: Final = (InsufficientResource, TooManyPods)
+_NEARLY_ENOUGH: Final = 0.75
+"""A node that could give this share of a request is only a little too small for it."""
 MAX_NEAR_NODES: Final = 20
 """The most nodes in `Shortage.near_nodes`."""
 
@@ -171,6 +173,12 @@ class Shortage(Record, dict=True):
         """Return whether no node could ever give the pod enough of this resource."""
         causes = self.causes_by_resource.get(resource, {})
         return len(causes) == len(self.nodes) and all(starmap(self._never_fits, causes.items()))
+
+    def barely_exceeds_all(self, resource: str) -> bool:
+        """Return whether no node could give the pod enough of a resource, but one nearly could."""
+        if not self.exceeds_all(resource):
+            return False
+        return self.most_usable(resource) >= _NEARLY_ENOUGH * self.need(resource)
 
     def need(self, resource: str) -> int:
         """Return the amount that the pod requests of one of the `resources`."""
