@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 from kschedx.output.render.text.page import PIPE_WIDTH
 from tests.questions import QUESTIONS, answer_to, ask
-from tests.screens import TABLE_LINE, flat
+from tests.screens import TABLE_LINE, Screen, flat
 
 Json = dict[str, Any]
 
@@ -58,9 +58,8 @@ def unsaid_harm(report: Json, screen: str) -> list[Harm]:
     """Return the harm in a report that its short screen neither names nor counts."""
     head, *blocks = re.split(r"(?m)^  (\d+)\. ", screen)
     above = [flat(head.split("\n\n")[0]), *_harm_rows(head), *_table_statements(head)]
-    # The victims of an assumed priority stand under the fix that sets it.
-    own = [*above, *_harm_rows(screen)] if report.get("isClassAssumed") else above
-    unsaid = [*_unsaid([*_own_harm(report)], own), *_wrong_lines(report, head)]
+    above += _victim_statements(report, head)
+    unsaid = [*_unsaid([*_own_harm(report)], above), *_wrong_lines(report, head)]
     for number, block in zip(blocks[::2], blocks[1::2], strict=True):
         # What also happens without the fix, or is worse without it, stands above the fixes.
         harms = [*_harm_of_fix(fixes_of(report)[int(number) - 1])]
@@ -131,6 +130,26 @@ def _table_statements(text: str) -> Iterator[str]:
         r"(\d+) more workloads? (?:may end|ends?|is down|are down|may be down)", flat(text)
     ):
         yield f"{count} more are not Ready"
+
+
+def _victim_statements(report: Json, text: str) -> Iterator[str]:
+    """Yield the table of victims as statements on workloads, and the sentences below it."""
+    shown = Screen.of(text).victims
+    if not shown:
+        return
+    total = re.search(r"\d+(?= pods? (is|are) evicted)", flat(text))
+    in_all = f"among {total[0] if total else len(report['victimTable']['pods'])}"
+    lines_by_workload: dict[str, list[str]] = {}
+    for pod in report["victimTable"]["pods"]:
+        if line := shown.get(pod["pod"]):
+            line = re.sub("is gone for good|its Job fails", "does not come back", line)
+            lines_by_workload.setdefault(pod["workload"]["name"], []).append(line)
+    for name, lines in lines_by_workload.items():
+        signs = re.findall("Pending|not come back", " ".join(lines))
+        yield f"evicts {len(lines)} of {name}, {in_all}: {' '.join(signs)}"
+    table = flat(text.partition("  EVICTED ")[2].partition("\n\n")[0])
+    for sentence in re.findall(r"\d+ more pods of .*?\.(?: |$)|Chance picks .*", table):
+        yield f"evicts, {in_all}: {sentence}"
 
 
 def _wrong_lines(report: Json, text: str) -> Iterator[Harm]:

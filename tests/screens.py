@@ -46,6 +46,8 @@ class Screen(NamedTuple):
     do_not: str
     table: dict[str, str]
     """For each workload in the table of effects, the rest of its line with single spaces."""
+    victims: dict[str, str]
+    """For each pod in the table of victims, the rest of its line with single spaces."""
 
     @classmethod
     def of(cls, text: str) -> "Screen":
@@ -62,6 +64,7 @@ class Screen(NamedTuple):
             [_fix(block) for block in re.split(r"\n(?=  \d+\. )", to_do) if _FIX.match(block)],
             flat(warning[0]) if warning else "",
             {name: flat(rest) for name, rest in TABLE_LINE.findall(head)},
+            _victims(head),
         )
 
     def lacks(self, verdict: Iterable[str], rows: Mapping[str, Iterable[str]]) -> list[str]:
@@ -71,6 +74,12 @@ class Screen(NamedTuple):
             text = self.rows.get(label, "")
             missing += [f"{label}: {value}" for value in values if value not in text]
         return missing
+
+
+def _victims(text: str) -> dict[str, str]:
+    table = re.search(r"(?m)^  EVICTED .*\n(.+\n)*", text)
+    lines = re.findall(r"(?m)^  (\S+/\S+)  +(.*(?:\n {4}.*)*)", table[0] if table else "")
+    return {name: flat(rest) for name, rest in lines}
 
 
 def _fix(block: str) -> ShownFix:

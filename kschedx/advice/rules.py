@@ -299,7 +299,7 @@ FIX_RULES: Final = (
     ),
     _before_simulation(
         "priority-not-called-for",
-        "A priority is for a DaemonSet, or a pod that lost its place or that a volume ties down.",
+        "It takes room from other workloads, which have as much claim to it as this pod.",
         raises_priority_without_reason,
         keeps_detail=True,
     ),
@@ -311,7 +311,7 @@ FIX_RULES: Final = (
     ),
     _before_simulation(
         "priority-outbids",
-        "It needs a new class only to outbid the class that its victims were given.",
+        "It needs a new class only to outbid that of its victims, and the pod was not preempted.",
         outbids_class_of_victims,
         keeps_detail=True,
     ),

@@ -5,7 +5,7 @@ node and victims it would choose. A simulation over time shows what happens to a
 the workload, and to their victims; its result is the "outcome". If the pod's priority is too low,
 higher ones are tried, and the lowest that helps is offered as a fix.
 
-`assumed` is the edit that gives the pod the class of --priority-class, or None without that option.
+`assumed` is the edit that gives the pod the priority of --priority-class or --priority, or None.
 """
 
 from collections.abc import Sequence
@@ -20,18 +20,24 @@ from kschedx.advice.problem import Problem
 from kschedx.advice.searches.pod import PodSearch
 from kschedx.advice.trials.culprit import workloads_left_short
 from kschedx.answers.limited import with_work_limit
-from kschedx.answers.preempt_rows import with_preempt_rows
+from kschedx.answers.preempt_rows import with_preempt_rows, with_rows_of_priority_fix, with_victims
 from kschedx.answers.priority_trials import PriorityTrials
 from kschedx.answers.recorded_victims import report_without_pending_pod
 from kschedx.answers.replay import AllReplays
 from kschedx.answers.setup import Setup
 from kschedx.answers.targets import find_pod_named, find_workload_without_pending_pod
 from kschedx.answers.why import WhyQuestion, kueue_admissions_of, why
-from kschedx.base.errors import KschedxError
+from kschedx.base.errors import KschedxError, UsageError
 from kschedx.base.record import Record, replace
-from kschedx.base.words import join_names
+from kschedx.base.similar import closest_names, did_you_mean
+from kschedx.base.words import join_all, join_few_names
+from kschedx.diagnosis.explain.diagnoses.scheduler.fits import may_lack_blocking_pods
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.higher_priority import Priority
+from kschedx.diagnosis.explain.forecasts.higher_priority import (
+    MAX_USER_PRIORITY,
+    Priority,
+    priority_of_value,
+)
 from kschedx.diagnosis.explain.investigation import Investigation, investigate
 from kschedx.diagnosis.explain.replay import nomination_of
 from kschedx.diagnosis.rows.row import Label, Row, in_label_order
@@ -39,7 +45,10 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.scheduling import PriorityClass
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.accounting import resize_may_evict
+from kschedx.model.cluster.ownership import pods_of
 from kschedx.model.cluster.pod_workload import top_workload
 from kschedx.model.cluster.references import PodReference
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -52,18 +61,27 @@ from kschedx.replay.engine.causes.room import InsufficientResource
 from kschedx.replay.engine.scheduler import Ability
 
 _MAX_CLASSES_IN_HINT: Final = 20
+_MIN_PRIORITY: Final = -(2**31)
 
 
 class PreemptQuestion(Record):
     """The pod that the user asks about, and the options."""
 
     target: str
+    """A pod or workload; empty for the Pending pod that the scheduler tries first."""
     namespace: str | None = None
     priority_class: str = ""
     """The PriorityClass to assume for the pod; empty for its own."""
     with_fixes: bool = True
     on_settled: OnSettled[PreemptReport] = ignore_unfinished
     """A callback that gets the report before the search for fixes, to show it early."""
+    priority: int | None = None
+    """The priority to assume for the pod, in place of a `priority_class`."""
+    all_fixes: bool = False
+
+    @property
+    def assumes_priority(self) -> bool:
+        return bool(self.priority_class) or self.priority is not None
 
 
 @with_work_limit
@@ -75,12 +93,86 @@ def preempt(snapshot: Snapshot, question: PreemptQuestion, setup: Setup) -> Pree
     KschedxError unless exactly one pod or workload matches the target, and the PriorityClass
     exists.
     """
-    if not question.priority_class and (
+    _check_priority(question, snapshot)
+    if not question.target:
+        return _preempt_for_first_pod(snapshot, question, setup)
+    return _preempt_for_target(snapshot, question, setup)
+
+
+def _preempt_for_first_pod(
+    snapshot: Snapshot, question: PreemptQuestion, setup: Setup
+) -> PreemptReport:
+    """Return the report on the Pending pod of the highest priority, which names the others."""
+    waiting = [
+        pod
+        for pod in snapshot.all(Pod).values()
+        if pod.pending
+        and not (pod.spec.node_name or pod.terminating)
+        and question.namespace in (None, pod.namespace)
+    ]
+    if not waiting:
+        return PreemptReport(
+            scheduler=setup.scheduler.name,
+            version_assumed=setup.version_assumed,
+            pod=PodReference(question.namespace or snapshot.only_namespace or "", ""),
+            node_count=len(snapshot.all(Node)),
+            recorded_victims=(),
+            rows=setup.doubt_rows(snapshot),
+        )
+    waiting.sort(key=lambda pod: (-pod.priority, pod.metadata.creation_timestamp or "", pod.key))
+    _, *others = dict.fromkeys(top_workload(pod, snapshot) for pod in waiting)
+    question = replace(question, target=f"pod/{waiting[0].key}", on_settled=ignore_unfinished)
+    report = _preempt_for_target(snapshot, question, setup)
+    if not others:
+        return report
+    names = join_few_names([str(workload) for workload in others])
+    note = Row(Label.NOTE, f"pods of {names} wait too. Name a workload to ask about it")
+    return replace(report, rows=in_label_order((*report.rows, note)))
+
+
+def _preempt_for_running_workload(
+    workload: Workload, snapshot: Snapshot, question: PreemptQuestion, setup: Setup
+) -> PreemptReport:
+    """Return whom the workload has preempted, and whom it would in a rollout of another class."""
+    report = report_without_pending_pod(workload, snapshot, setup)
+    pods = pods_of(snapshot, workload)
+    pod = next((pod for pod in pods if not pod.terminal), pods[0])
+    if (assumed := _assumed_priority(question, pod, snapshot)) is None:
+        return report
+    if assumed.class_name == pod.spec.priority_class_name:
+        note = Row(Label.NOTE, f"it has {assumed.class_words} already")
+        return replace(report, rows=(*report.rows, note))
+    report = replace(
+        report,
+        pod=replace(report.pod, priority=assumed.priority),
+        priority_class=assumed.priority_class,
+        is_class_assumed=True,
+        budgets_read=snapshot.read(PodDisruptionBudget),
+        rows=tuple(row for row in report.rows if row.label is Label.REPORTED),
+    )
+    replay = AllReplays(snapshot, setup).of(pod)
+    if replay.outcomes is None or not isinstance(workload, Rollable):
+        return report
+    outcome = replay.outcomes.simulate((assumed,), pod)
+    left_short = workloads_left_short(outcome.effects, Problem(cluster=replay.cluster))
+    report = replace(
+        report,
+        outcome=outcome,
+        left_short=tuple(effect for effect in left_short if effect.workload != outcome.workload),
+        rows=(*report.rows, *setup.doubt_rows(snapshot)),
+    )
+    return with_victims(report, Wording(replay.cluster, pod.namespace, pod))
+
+
+def _preempt_for_target(
+    snapshot: Snapshot, question: PreemptQuestion, setup: Setup
+) -> PreemptReport:
+    if not question.assumes_priority and (
         kueue_report := _preempt_in_kueue(snapshot, question, setup)
     ):
         return kueue_report
     if workload := find_workload_without_pending_pod(snapshot, question.target, question.namespace):
-        return report_without_pending_pod(workload, snapshot, setup)
+        return _preempt_for_running_workload(workload, snapshot, question, setup)
     pod = find_pod_named(snapshot, question.target, question.namespace)
     setup.scheduler_for(pod).require(Ability.PREEMPT)
     if setup.read_metrics is not None:
@@ -88,19 +180,19 @@ def preempt(snapshot: Snapshot, question: PreemptQuestion, setup: Setup) -> Pree
 
         snapshot, setup = with_metrics_near([pod], snapshot, setup)
 
-    # Try the pod with its own priority, or with the one of --priority-class.
+    # Try the pod with its own priority, or with the one that the user has given.
     trials = PriorityTrials(pod, AllReplays(snapshot, setup).of(pod), setup)
-    assumed = _edit_for_class(question.priority_class, pod, snapshot)
+    assumed = _assumed_priority(question, pod, snapshot)
     attempt = trials.attempt(assumed)
     report = _report_at_priority(assumed, attempt, trials)
     report, offered_priority = _with_priority_to_offer(report, assumed, attempt, trials)
 
     # Add what `why` says about the pod. An attempt has `winners` if the pod fits without evictions.
-    fits_already = attempt.winners and assumed is None and not report.helps_only_some
+    fits_already = attempt.winners and assumed is None and report.solved
     with_fixes = question.with_fixes and not (pod.spec.node_name or fits_already)
     investigation = _investigate(attempt, trials, with_fixes=with_fixes)
     explanation = explain(investigation)
-    if not attempt.winners:
+    if not attempt.winners or report.may_lack_blocking_pods:
         report = replace(
             report, diagnosis=explanation.diagnosis.reason, changes=explanation.changes
         )
@@ -109,41 +201,61 @@ def preempt(snapshot: Snapshot, question: PreemptQuestion, setup: Setup) -> Pree
     if (outcome := report.outcome_of_evictions) is not None:
         problem = Problem(cluster=trials.cluster, culprit=investigation.culprit)
         report = replace(report, left_short=tuple(workloads_left_short(outcome.effects, problem)))
-    report = with_preempt_rows(report, explanation, Wording(trials.cluster, pod.namespace, pod))
+    wording = Wording(trials.cluster, pod.namespace, pod)
+    report = with_preempt_rows(report, explanation, wording)
     report = replace(report, rows=in_label_order((*report.rows, *setup.doubt_rows(snapshot))))
     if not with_fixes or (assumed is None and investigation.recovers):
         return report
 
-    # The verdict names a higher priority only if the search accepts it as a fix, so a report with
-    # one cannot be shown early.
-    if report.higher_priority is None:
-        question.on_settled(report, Settled.VERDICT if report.priority_rows else Settled.OUTLOOK)
+    question.on_settled(report, Settled.OUTLOOK)
     priority_fix = None
     if offered_priority and offered_priority.class_name != pod.spec.priority_class_name:
         priority_fix = _priority_fix(offered_priority, report, trials)
     search = PodSearch(
         investigation,
         trials.replay.scheduler,
+        all_fixes=question.all_fixes,
         priority_fix=priority_fix,
         names_victims=report.is_class_assumed,
     )
     fixes = advise(search)
     # `replays` counts the edits that were tried. An empty `Fixes()` stands for "nothing was tried".
     has_answer = fixes.items or fixes.replays or search.is_searched
-    return replace(report, fixes=fixes if has_answer else Fixes())
+    report = replace(report, fixes=fixes if has_answer else Fixes())
+    return with_rows_of_priority_fix(report, offered_priority, wording)
 
 
-def _edit_for_class(name: str, pod: Pod, snapshot: Snapshot) -> RaisePriority | None:
-    """Return the edit that gives the pod the named PriorityClass; None if `name` is empty.
-
-    Raises KschedxError if there is no such class.
-    """
+def _check_priority(question: PreemptQuestion, snapshot: Snapshot) -> None:
+    """Raise KschedxError unless a pod could have the priority that the question assumes."""
+    name = question.priority_class
+    value = question.priority
     classes = snapshot.all(PriorityClass)
+    if name and value is not None:
+        raise UsageError("options-contradict", "give a priority or a PriorityClass, not both")
     if name and name not in classes:
-        known = join_names(sorted(classes)[:_MAX_CLASSES_IN_HINT])
-        hint = f"PriorityClasses: {known}" if classes else ""
+        hint = did_you_mean(closest_names(name, classes, count=1))
+        if classes and not hint:
+            hint = f"PriorityClasses: {join_all(sorted(classes)[:_MAX_CLASSES_IN_HINT])}"
+        if name.removeprefix("-").isdigit():
+            hint = f"for a number, use --priority {name}"
         raise KschedxError("no-such-object", f"no PriorityClass {name}", hint=hint)
-    return priority_edit(Priority(classes[name].value, name), pod) if name else None
+    if value is None or any(item.value == value for item in classes.values()):
+        return
+    if not _MIN_PRIORITY <= value <= MAX_USER_PRIORITY:
+        problem = f"no PriorityClass can have the value {value}"
+        hint = f"a new one has a value from {_MIN_PRIORITY} to {MAX_USER_PRIORITY}"
+        raise UsageError("usage", problem, hint=hint)
+
+
+def _assumed_priority(
+    question: PreemptQuestion, pod: Pod, snapshot: Snapshot
+) -> RaisePriority | None:
+    """Return the edit that gives the pod the priority of the question; None if it has none."""
+    if question.priority is not None:
+        return priority_edit(priority_of_value(pod, question.priority, snapshot), pod)
+    if name := question.priority_class:
+        return priority_edit(Priority(snapshot.all(PriorityClass)[name].value, name), pod)
+    return None
 
 
 def _report_at_priority(
@@ -159,6 +271,8 @@ def _report_at_priority(
     resize = ("its deferred resize",) if resize_may_evict(pod, trials.setup.server) else ()
     workload = top_workload(pod, replay.snapshot)
     is_about_pod_alone = pod.spec.node_name or workload.kind == Pod.kind_name
+    # The real scheduler's last message is about a pod that waits in the unchanged cluster.
+    is_real = not (pod.spec.node_name or replay.snapshot.has_what_if_changes)
     report = dry_run_report(
         attempt,
         version_assumed=trials.setup.version_assumed,
@@ -172,7 +286,10 @@ def _report_at_priority(
         report,
         workload=None if is_about_pod_alone else workload,
         on_node=pod.spec.node_name,
-        priority_class=attempt.pod.pod.spec.priority_class_name,
+        priority_class=assumed.priority_class if assumed else pod.spec.priority_class_name,
+        may_lack_blocking_pods=bool(attempt.winners)
+        and is_real
+        and may_lack_blocking_pods(Evidence(trials.attempt(None), trials.cluster)),
         is_class_assumed=assumed is not None,
         nomination=nomination,
         outcome=simulator.simulate(edits, pod) if simulator else None,
@@ -260,7 +377,12 @@ def _preempt_in_kueue(
     """Return the report on whom Kueue evicts for the target; None unless that waits for Kueue."""
     if kueue_admissions_of(AllReplays(snapshot, setup)) is None:
         return None
-    why_question = WhyQuestion(question.target, question.namespace, with_fixes=question.with_fixes)
+    why_question = WhyQuestion(
+        question.target,
+        question.namespace,
+        with_fixes=question.with_fixes,
+        all_fixes=question.all_fixes,
+    )
     report = why(snapshot, why_question, setup)
     admission = report.admission
     if admission is None or (admission.has_quota and report.featured_explanation is not None):

@@ -9,87 +9,120 @@ scheduler's preemption for the pod alone.
 from collections.abc import Iterator
 
 from kschedx.advice.edits.edit import Wording
+from kschedx.advice.edits.priority import RaisePriority
 from kschedx.base.record import replace
-from kschedx.base.words import inflect, join_few_names, join_names
+from kschedx.base.words import join_few_names, join_names
 from kschedx.diagnosis.explain.diagnoses.scheduler.undecided import quoted_error
 from kschedx.diagnosis.explain.remark import ignored_fields_sentence
-from kschedx.diagnosis.rows.evictions import eviction_rows, priority_rows
+from kschedx.diagnosis.rows.evictions import eviction_rows, rows_beside_victims, victim_rows
 from kschedx.diagnosis.rows.outcomes import what_stops_the_rest, why_uncertain
 from kschedx.diagnosis.rows.row import Label, Row, in_label_order
+from kschedx.diagnosis.rows.victim_table import victim_table
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.pod_workload import workload_kind_and_name
 from kschedx.model.cluster.references import ObjectName
 from kschedx.output.reports.explanation import Explanation
 from kschedx.output.reports.preempt import PreemptReport
-from kschedx.output.reports.victims import EvictedPod, HigherPriority
+from kschedx.output.reports.victims import EvictedPod
 from kschedx.replay.simulate.effect import BARE_POD
 from kschedx.replay.simulate.outcome import Evictions, Outcome
+from kschedx.replay.simulate.victim import Aftermath, PreemptedPod
 
 
 def with_preempt_rows(
     report: PreemptReport, explanation: Explanation, wording: Wording
 ) -> PreemptReport:
-    """Return the report with its rows. `explanation` is about the pod at its own priority.
+    """Return the report with its rows and its table of victims.
 
-    Evictions that need another priority than the pod's own go into `priority_rows`.
+    `explanation` is about the pod at its own priority.
     """
-    outcome = _outcome_with_victims(report, wording)
     rows = [*_diagnosis_rows(report, explanation), *_doubt_rows(report)]
     if (running_preemption := report.nomination_under_way) is not None:
         victims = wording.pods(victim.pod.key for victim in running_preemption.victims)
         rows.append(Row(Label.PREEMPTION, f"has already evicted {victims}"))
     if report.needs_system_class:
         rows.append(Row(Label.PREEMPTION, "possible only with a PriorityClass of the system"))
-    evictions = [*eviction_rows(outcome, wording, Label.PREEMPTION)] if outcome else []
-    if (higher := report.higher_priority) is not None:
-        return replace(
-            report,
-            rows=in_label_order(rows),
-            priority_rows=tuple(_higher_priority_rows(higher, evictions)),
-        )
-    if outcome is not None:
-        rows += (*priority_rows(outcome, wording), *_reassuring_rows(outcome, report))
+    if report.higher_priority and report.higher_priority.higher_classes:
+        classes = join_names(report.higher_priority.higher_classes, "or")
+        rows.append(Row(Label.PREEMPTION, f"also possible with {classes}", is_detail=True))
+    return with_victims(replace(report, rows=tuple(rows)), wording)
+
+
+def with_victims(report: PreemptReport, wording: Wording) -> PreemptReport:
+    """Return the report with the table of victims, and the rows on what else the evictions do."""
+    rows = list(report.rows)
     if (simulated := report.outcome_of_evictions) is not None:
         rows += _remaining_obstacle_rows(simulated, wording)
-    if report.is_class_assumed:
-        return replace(report, rows=in_label_order(rows), priority_rows=tuple(evictions))
-    return replace(report, rows=in_label_order((*evictions, *rows)))
+    outcome = _outcome_with_victims(report, wording)
+    if outcome is None:
+        return replace(report, rows=in_label_order(rows))
+    table = victim_table(_with_tied_victims(outcome, report, wording), wording.cluster)
+    if not table.pods:  # Only pods that are Pending now are evicted, after they have started.
+        rows += eviction_rows(outcome, wording, Label.PREEMPTION)
+        return replace(report, rows=in_label_order(rows))
+    rows += rows_beside_victims(outcome, wording)
+    if report.budgets_read and not outcome.harm.may_break_budget:
+        rows.append(Row(Label.PREEMPTION, "breaks no PodDisruptionBudget", is_replayed=True))
+    if wording.cluster.snapshot.lacks_pods:
+        rows.append(Row(Label.UNSURE, "the input lacks some pods, so others may be evicted"))
+    return replace(
+        report,
+        rows=in_label_order(rows),
+        victim_table=table,
+        victim_rows=tuple(victim_rows(outcome, wording)),
+    )
+
+
+def with_rows_of_priority_fix(
+    report: PreemptReport, priority: RaisePriority | None, wording: Wording
+) -> PreemptReport:
+    """Return the report with the rows of the fix for `priority` that only repeat its table.
+
+    The commands of a fix are simulated once more, and may then have other victims.
+    """
+    fixes = report.fixes.items if report.fixes else ()
+    of_fix = next((fix.outcome for fix in fixes if fix.edits == (priority,)), None)
+    of_table = report.outcome_of_evictions
+    if not (of_fix and of_table and report.victim_table.pods):
+        return report
+    if of_fix.harm.summary_key != of_table.harm.summary_key:
+        return report
+    return replace(report, rows_in_table=tuple(victim_rows(of_fix, wording)))
+
+
+def _with_tied_victims(outcome: Outcome, report: PreemptReport, wording: Wording) -> Outcome:
+    """Return the outcome with the victims on all nodes that the dry run may choose just as well."""
+    nodes = {*report.nominated, *(report.shortlist.may_nominate if report.shortlist else ())}
+    keys: set[str] = set()
+    for candidate in report.candidates:
+        if candidate.node in nodes:
+            keys.update(victim.pod.key for victim in candidate.victims)
+            keys.update(pod.key for pod in candidate.equals)
+    pods = wording.cluster.snapshot.all(Pod)
+    keys = {key for key in keys if key in pods and not pods[key].terminating}
+    workloads = {*outcome.evicted_instead, *(_workload_of(key, wording) for key in keys)}
+    workloads.difference_update(victim.workload for victim in outcome.preempted_pods)
+    return replace(
+        outcome,
+        possible_victims=outcome.possible_victims | keys,
+        evicted_instead=tuple(sorted(workloads)),
+    )
 
 
 def _diagnosis_rows(report: PreemptReport, explanation: Explanation) -> Iterator[Row]:
     """Yield why the pod has no node, except the rows on preemption, which this module writes."""
-    if report.winners or not report.diagnosis:  # With `winners`, it fits without evictions.
+    if not report.diagnosis:
         return
     rows = [row for row in explanation.diagnosis.rows if row.label is not Label.PREEMPTION]
     yield from rows
     if not (report.nomination_under_way or report.not_checked):
         # The summary is only a detail if the verdict or a row on the pod's needs already says it.
         shows_needs = any(row.label is Label.NEEDS and not row.is_detail for row in rows)
-        is_in_verdict = bool(report.held or report.error) or report.obstacle_is_diagnosis
+        is_in_verdict = (
+            bool(report.held or report.error or report.winners) or report.obstacle_is_diagnosis
+        )
         text = f"it has no node because {report.diagnosis}"
         yield Row(Label.WHY, text, is_detail=shows_needs or is_in_verdict)
-
-
-def _higher_priority_rows(higher: HigherPriority, evictions: list[Row]) -> Iterator[Row]:
-    """Yield whom the pod would evict with a higher priority, and which other classes work too."""
-    harms = [row.text for row in evictions if row.label is Label.PREEMPTION]
-    yield Row(Label.PREEMPTION, f"with {higher.priority_text}: {', '.join(harms) or 'possible'}")
-    if higher.higher_classes:
-        classes = join_names(higher.higher_classes, "or")
-        yield Row(Label.PREEMPTION, f"also possible with {classes}", is_detail=True)
-
-
-def _reassuring_rows(outcome: Outcome, report: PreemptReport) -> Iterator[Row]:
-    """Yield the good news, if true: the victims get other nodes, and no budget is broken."""
-    harm = outcome.harm
-    if not harm.losses:
-        return
-    some_victim_waits = harm.most_pending or harm.bare_pods or outcome.awaited_autoscalers
-    if all(loss.is_known for loss in harm.losses) and not some_victim_waits:
-        pods = inflect(harm.most, "pod gets another node", "pods get other nodes")
-        yield Row(Label.PREEMPTION, f"the evicted {pods}", is_replayed=True)
-    if report.budgets_read and not harm.may_break_budget:
-        yield Row(Label.PREEMPTION, "breaks no PodDisruptionBudget", is_replayed=True)
 
 
 def _remaining_obstacle_rows(outcome: Outcome, wording: Wording) -> Iterator[Row]:
@@ -139,8 +172,6 @@ def _outcome_with_victims(report: PreemptReport, wording: Wording) -> Outcome | 
     by_workload: dict[ObjectName, list[EvictedPod]] = {}
     for victim in report.victims:
         by_workload.setdefault(_workload_of(victim.pod.key, wording), []).append(victim)
-    # These pods are as good as the victims on the best node, so they may be evicted instead.
-    alternatives = report.candidates[0].equals if report.candidates else ()
     # The dry run is about one pod, which gets its node.
     return Outcome(
         _workload_of(report.pod.key, wording),
@@ -154,9 +185,20 @@ def _outcome_with_victims(report: PreemptReport, wording: Wording) -> Outcome | 
             _summarize_evictions(workload, victims, wording)
             for workload, victims in by_workload.items()
         ),
-        evicted_instead=tuple(sorted({_workload_of(pod.key, wording) for pod in alternatives})),
         broken_budgets=report.dry_run_budgets,
+        preempted_pods=tuple(_as_preempted(victim, wording) for victim in report.victims),
     )
+
+
+def _as_preempted(victim: EvictedPod, wording: Wording) -> PreemptedPod:
+    """Return a victim of the dry run in the form that a simulation gives to its victims."""
+    key = victim.pod.key
+    if not victim.recreated:
+        aftermath = Aftermath.GONE
+    else:
+        aftermath = Aftermath.MOVES if victim.nodes else Aftermath.STAYS_PENDING
+    node = wording.cluster.snapshot.all(Pod)[key].spec.node_name
+    return PreemptedPod(key, _workload_of(key, wording), victim.pod.priority, node, aftermath)
 
 
 def _workload_of(key: str, wording: Wording) -> ObjectName:

@@ -181,12 +181,13 @@ class Tools:
         *,
         add_nodes: AddNodes = None,
         priority_class: Annotated[str, Field(description="Assume this PriorityClass.")] = "",
+        priority: Annotated[int | None, Field(description="Or assume this priority.")] = None,
     ) -> str:
         """Show whether preemption can help a Pending pod's workload, and whom it would evict.
 
         If it cannot, name the lowest PriorityClass that would help, and what else to do.
         """
-        question = PreemptQuestion(pod, namespace, priority_class)
+        question = PreemptQuestion(pod, namespace, priority_class, priority=priority)
         return self._answer(
             ("preempt", question),
             proof,

@@ -8,8 +8,10 @@ from typing import Annotated
 import typer
 
 from kschedx.base.errors import EXIT_FINDING, UsageError
+from kschedx.base.record import replace
 from kschedx.cli.answer_writer import AnswerWriter
 from kschedx.cli.command_line import repeatable_arguments
+from kschedx.cli.completion import complete_pod
 from kschedx.cli.live_cluster import add_cluster_options
 from kschedx.cli.options import (
     Details,
@@ -18,7 +20,6 @@ from kschedx.cli.options import (
     Namespace,
     PageFormat,
     PageOutput,
-    PodTarget,
     Sources,
     with_option_groups,
 )
@@ -28,7 +29,16 @@ from kschedx.cli.writing import write_fix
 
 @with_option_groups
 def preempt(
-    pod: PodTarget,
+    pod: Annotated[
+        str | None,
+        typer.Argument(
+            metavar="[POD]",
+            help="A pod, as NAME or NAMESPACE/NAME, or a workload. "
+            "Without one, the Pending pod with the highest priority.",
+            autocompletion=complete_pod,
+            show_default=False,
+        ),
+    ] = None,
     *,
     exit_code: Annotated[
         bool, typer.Option("--exit-code", help="Exit with code 1 if no node has room for the pod.")
@@ -39,7 +49,14 @@ def preempt(
             "--priority-class", metavar="NAME", help="Assume this PriorityClass for the pod."
         ),
     ] = None,
+    priority: Annotated[
+        int | None,
+        typer.Option("--priority", metavar="NUMBER", help="Assume this priority for the pod."),
+    ] = None,
     no_fixes: Annotated[bool, typer.Option("--no-fixes", help="Do not search for fixes.")] = False,
+    all_fixes: Annotated[
+        bool, typer.Option("--all-fixes", help="Show more than the first 3 fixes.")
+    ] = False,
     fix: FixNumber = None,
     sources: Sources,
     namespace: Namespace = None,
@@ -53,17 +70,18 @@ def preempt(
     them, whether those come back, and which disruption budgets break. If it cannot preempt, names
     the lowest PriorityClass that helps, or says why none does. For a job that waits for Kueue, such
     as job/train, it names the workloads that Kueue would evict. For a workload without a Pending
-    pod, it names those that it has preempted.
+    pod, it names those that it has preempted, and whom the rollout of another priority would evict.
 
     Examples:
       kschedx preempt prod/api-7
       kschedx preempt api-7 -n prod -f cluster.json
       kschedx preempt prod/api-7 --priority-class critical
+      kschedx preempt deploy/api -n prod --priority 2000
     """
     if fix is not None and output is PageFormat.HTML:
         raise UsageError("options-contradict", "--fix cannot be used with -o html")
     snapshot, setup = read_cluster_and_setup(
-        sources, display, namespace=namespace, events=EventsToRead.ASKED, preemptor=pod
+        sources, display, namespace=namespace, events=EventsToRead.ASKED, preemptor=pod or ""
     )
     # These imports are slow, and --help and usage errors do not need them.
     from kschedx.answers.preempt import PreemptQuestion
@@ -73,19 +91,25 @@ def preempt(
 
     writer = AnswerWriter(snapshot, sources, display, output, details=details, source=setup.source)
     question = PreemptQuestion(
-        pod,
+        pod or "",
         namespace,
         priority_class or "",
         with_fixes=fix is not None or not no_fixes,
         # A terminal gets the first lines of the answer while the search for fixes goes on.
         on_settled=writer.on_settled(preempt_card, fix),
+        priority=priority,
+        all_fixes=all_fixes,
     )
     with writer.progress("replaying"):
-        report = add_cluster_options(build_report(snapshot, question, setup), sources)
+        report = build_report(snapshot, question, setup)
+        # The fix with this number may be one that only the longer search of --all-fixes finds.
+        if fix is not None and not all_fixes and report.fixes and fix > len(report.fixes.items):
+            report = build_report(snapshot, replace(question, all_fixes=True), setup)
+    report = add_cluster_options(report, sources)
     if fix is not None:
         write_fix(report, fix, output, repeatable_arguments())
     else:
         writer.write(report, render_preempt)
     # `winners` are the nodes that the pod would get without preemption.
-    lacks_room = report.has_pending_pod and not report.winners
+    lacks_room = report.has_pending_pod and (not report.winners or report.may_lack_blocking_pods)
     return EXIT_FINDING if exit_code and lacks_room else 0

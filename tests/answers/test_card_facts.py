@@ -211,7 +211,10 @@ def test_preemption_names_the_priority_of_its_victims_and_what_to_wait_for(comma
     low = deployment("low", "3", "n1", priority=100)
     found = answer([pool("a"), low, pod("high", "2", priority=900)], f"{command} high")
 
-    assert found.has("Preemption", "priority 100")
+    if command == "why":
+        assert found.has("Preemption", "priority 100")
+    else:
+        assert found.screen.victims == {"default/low-old-0": "100 n1 stays Pending; its only pod"}
     assert "preemption" in found.screen.fixes[0].action
 
 

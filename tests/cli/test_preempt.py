@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from kschedx.model.snapshot.snapshot import LACKS_PODS
 from tests.form import form_faults
 from tests.questions import ask
 from tests.replay.simulate.clusters import budget, deployment, node
@@ -16,26 +17,31 @@ FIXTURES = Path(__file__).parents[1] / "fixtures"
 EXAMPLE = ("-f", "example:pools")
 
 
-def test_priority_that_only_moves_the_shortage_is_called_that_and_does_not_lead():
+def test_job_that_loses_a_run_is_a_cost_and_the_priority_leads():
     screen = ask("preempt", "job/backfill", *EXAMPLE).out
 
     assert form_faults(screen) == []
     card = Screen.of(screen)
-    assert card.verdict.startswith("A higher priority would only move the shortage to etl/reindex.")
-    assert "batch-low (100)" in card.verdict
-    harmless, priority = card.fixes
+    assert card.verdict == (
+        "Only with a higher priority: with a new PriorityClass of value 500, Job etl/backfill "
+        "gets a node, and 1 pod is evicted."
+    )
+    assert [*card.victims.values()] == ["100 ip-10-0-15-24 stays Pending; loses 5h of work"]
+    assert "Chance picks the victim" in screen
+    priority, harmless = card.fixes
     assert "Harm" not in harmless.rows
-    assert re.search("Job backfill .*a new PriorityClass of value 101", priority.action)
-    assert re.search("Job reindex.* stay Pending.* 5h of work", priority.rows["Harm"])
+    assert re.search("Job backfill .*a new PriorityClass of value 500", priority.action)
+    assert priority.rows["Harm"].startswith("evicts the pod in the table above")
     details = Screen.of(ask("preempt", "job/backfill", *EXAMPLE, "--details").out)
     assert "critical" in details.rows["Preemption"]
 
 
 def test_fix_prints_the_command():
-    script = ask("preempt", "job/backfill", *EXAMPLE, "--fix", "2").out
+    script = ask("preempt", "job/backfill", *EXAMPLE, "--fix", "1").out
 
     assert script.splitlines()[-1].startswith("kubectl ")
-    assert '"value":"priority-101"' in script
+    assert '"value":"backfill-priority"' in script
+    assert "Job reindex" in script  # The script has no table to refer to.
 
 
 def test_assumed_class_is_replayed():
@@ -105,7 +111,7 @@ def test_present_priority_is_answered_for_all_waiting_pods(preempt):
     assert form_faults(screen) == []
     card = Screen.of(screen)
     assert all(each in card.verdict for each in ("2 of the 3 waiting pods", "default/run"))
-    assert re.search("both pods of Deployment scorer.* no running pod", card.rows["Preemption"])
+    assert [*card.victims.values()] == ["10 a stays Pending", "10 b stays Pending"]
     # One eviction alone is within that budget.
     assert "PodDisruptionBudget scorer" in card.rows["Preemption"]
 
@@ -114,7 +120,7 @@ def test_priority_that_helps_all_is_offered_if_the_present_one_helps_some(preemp
     fixes = json.loads(preempt("middle", 3, "-o", "json"))["fixes"]["items"]
 
     (fix,) = (each for each in fixes if each["steps"][0]["code"] == "raise-priority")
-    assert "a new PriorityClass of value 21" in fix["message"]
+    assert "a new PriorityClass of value 25" in fix["message"]
     assert fix["outcome"]["reachesGoal"]
 
 
@@ -128,7 +134,7 @@ def test_json_has_the_outcome_beside_the_dry_run_for_one_pod(preempt):
     assert len(report["evicted"]) == 1
 
 
-@pytest.mark.parametrize(("count", "value", "placed"), [(2, 20, 2), (3, 21, 3), (4, 20, 2)])
+@pytest.mark.parametrize(("count", "value", "placed"), [(2, 20, 2), (3, 25, 3), (4, 20, 2)])
 def test_lowest_priority_that_helps_all_is_named_or_else_the_lowest_that_helps(
     preempt, count, value, placed
 ):
@@ -138,13 +144,138 @@ def test_lowest_priority_that_helps_all_is_named_or_else_the_lowest_that_helps(
 
 
 def test_page_has_the_victims_of_all_waiting_pods(preempt):
-    assert "both pods of Deployment scorer" in preempt("middle", 3, "-o", "html")
+    page = preempt("middle", 3, "-o", "html")
+
+    for name in "ab":
+        assert re.search(f"<td>default/scorer-[^<]*</td><td>10</td><td>{name}</td><td>stays", page)
 
 
-def test_first_sentence_says_that_the_present_priority_moves_the_outage(preempt):
+def test_json_has_the_table_of_victims(preempt):
+    table = json.loads(preempt("low", 3, "--priority", "25", "-o", "json"))["victimTable"]
+
+    assert [(pod["workload"]["name"], pod["node"], pod["aftermath"]) for pod in table["pods"]] == [
+        ("cache", "c", "stays-pending"),
+        ("scorer", "a", "stays-pending"),
+        ("scorer", "b", "stays-pending"),
+    ]
+    assert table["chance"] == ""
+
+
+@pytest.mark.parametrize(
+    ("value", "words"),
+    [("30", "PriorityClass high (30)"), ("35", "a new PriorityClass of value 35")],
+)
+def test_number_is_the_class_of_that_value_or_a_new_one(preempt, value, words):
+    card = Screen.of(preempt("low", 1, "--priority", value, "--all-fixes"))
+
+    assert card.verdict.startswith(f"Yes, with {words}: Deployment default/run gets a node")
+    assert any(words in fix.action for fix in card.fixes)
+
+
+def test_priority_that_is_too_low_is_answered_with_one_that_works(preempt):
+    verdict = Screen.of(preempt("low", 2, "--priority", "5")).verdict
+
+    assert re.match(r"No: .* of value 5\. With .*, both waiting pods .* get a node", verdict)
+
+
+@pytest.mark.parametrize(
+    ("options", "code", "words"),
+    [
+        (("--priority", "2000000001"), 2, "no PriorityClass can have the value"),
+        (("--priority", "5", "--priority-class", "critical"), 2, "not both"),
+        (("--priority-class", "critcal"), 3, "did you mean critical?"),
+        (("--priority-class", "2000"), 3, "--priority 2000"),
+    ],
+)
+def test_impossible_priority_is_an_error(options, code, words):
+    asked = ask("preempt", "job/backfill", *EXAMPLE, *options)
+
+    assert (asked.code, asked.out) == (code, "")
+    assert words in asked.err
+
+
+def test_class_that_forbids_preemption_is_named():
+    never = {"priorityClassName": "polite", "priority": 50, "preemptionPolicy": "Never"}
+    polite = priority_class("polite", 50) | {"preemptionPolicy": "Never"}
+    items = [node("a"), polite, deployment("old", "4", "a"), deployment("web", "3", "", **never)]
+
+    screen = answer(items, "preempt deploy/web").screen
+
+    assert screen.verdict.startswith(
+        "No: Deployment default/web may not preempt, as PriorityClass polite has "
+        "preemptionPolicy Never. With a new PriorityClass of value 50, "
+    )
+    assert [*screen.victims.values()] == ["0 a stays Pending; its only pod"]
+
+
+def test_class_for_a_running_workload_is_answered_with_the_victims_of_its_rollout():
+    items = [node("a"), priority_class("high", 30), deployment("old", "2", "a")]
+
+    found = answer(
+        [*items, deployment("web", "2", "a", priority=10)],
+        "preempt deploy/web --priority-class high",
+    )
+
+    assert found.screen.verdict.startswith(
+        "Not needed now: Deployment default/web has no Pending pod. "
+        "In the rollout that gives it PriorityClass high (30), 1 pod is evicted."
+    )
+    assert [*found.screen.victims] == ["default/old-old-0"]
+
+
+def test_without_a_name_the_pending_pod_of_the_highest_priority_is_meant():
+    waiting = [deployment("web", "3", ""), deployment("api", "3", "", priority=10)]
+
+    screen = answer([node("a"), deployment("old", "4", "a"), *waiting], "preempt").screen
+
+    assert screen.verdict.startswith("Yes: Deployment default/api gets a node")
+    assert "Deployment default/web" in screen.rows["Note"]
+
+
+def test_without_a_name_or_a_pending_pod_preemption_is_not_needed():
+    screen = answer([node("a"), deployment("old", "4", "a")], "preempt").screen
+
+    assert screen.verdict == "Not needed: no pod waits for a node."
+
+
+def test_pod_that_fits_only_a_partial_input_is_not_said_to_fit(tmp_path):
+    *owners, waiting = deployment("web", "1", "")
+    refusal = {"type": "PodScheduled", "status": "False", "reason": "Unschedulable"}
+    message = "0/1 nodes are available: 1 Insufficient cpu."
+    waiting["status"]["conditions"] = [refusal | {"message": message}]
+    file = tmp_path / "cluster.json"
+    items = [node("a"), *owners, waiting]
+    metadata = {"annotations": {LACKS_PODS: "true"}}
+    file.write_text(
+        json.dumps({"apiVersion": "v1", "kind": "List", "metadata": metadata, "items": items})
+    )
+
+    code, out, _ = ask("preempt", "deploy/web", "-f", str(file), "--exit-code")
+
+    assert code == 1
+    assert re.match("Not known: .* the input lacks some pods", Screen.of(out).verdict)
+
+
+def test_why_offers_a_priority_to_a_pod_that_was_preempted():
+    fixes = Screen.of(ask("why", "deploy/web", "-f", "example:preempted").out).fixes
+
+    assert any("raise the priority of Deployment web" in fix.action for fix in fixes)
+
+
+def test_verdict_says_that_the_present_priority_moves_the_outage(preempt):
     verdict = Screen.of(preempt("middle", 2)).verdict
 
-    assert verdict.startswith("Yes, but that moves the outage to default/scorer: ")
+    assert verdict == (
+        "Yes: both waiting pods of Deployment default/run get a node, and 2 pods are evicted. "
+        "Deployment default/scorer then stays down."
+    )
+
+
+def test_priority_that_moves_the_outage_does_not_lead(preempt):
+    first, *others = Screen.of(preempt("low", 2, "--priority-class", "high")).fixes
+
+    assert "priority" not in first.action
+    assert any("PriorityClass high" in fix.action for fix in others)
 
 
 def test_priority_leads_if_its_victim_gets_another_node():
@@ -153,6 +284,7 @@ def test_priority_leads_if_its_victim_gets_another_node():
     screen = answer(items, "preempt deploy/web").screen
 
     assert screen.verdict.startswith("Only with a higher priority: ")
+    assert [*screen.victims.values()] == ["0 a moves to b; its only pod"]
     assert screen.fixes[0].action.startswith("Raise the priority")
 
 

@@ -21,8 +21,8 @@ from kschedx.model.cluster.views import ClusterView
 class RaisePriority(Priority, PodEdit):
     """An edit that gives the pod a higher priority, so that it can preempt other pods.
 
-    It inherits the fields `priority` and `priority_class`. The latter is empty if no existing
-    PriorityClass has that value, so that the user must create one.
+    It inherits the fields of `Priority`. `priority_class` is empty if no existing PriorityClass
+    suits, so that the user must create one.
     """
 
     code: ClassVar[str] = "raise-priority"
@@ -82,4 +82,4 @@ class AllowPreemption(RaisePriority):
 def priority_edit(higher: Priority, pod: Pod) -> RaisePriority:
     """Return the edit that lets the pod preempt with the priority `higher`."""
     kind = AllowPreemption if pod.spec.preemption_policy == PREEMPT_NEVER else RaisePriority
-    return kind(higher.priority, higher.priority_class)
+    return kind(higher.priority, higher.priority_class, higher.new_name, higher.least)

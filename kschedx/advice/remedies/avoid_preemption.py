@@ -23,13 +23,18 @@ from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import replace
 from kschedx.changes.detection.detectors.availability import preemptors_of
 from kschedx.changes.verdicts.risk import RiskCode
-from kschedx.diagnosis.explain.forecasts.higher_priority import MAX_USER_PRIORITY, priority_for
+from kschedx.diagnosis.explain.forecasts.higher_priority import (
+    MAX_USER_PRIORITY,
+    new_class_name,
+    priority_for,
+)
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, MEMORY, scheduler_amount
 from kschedx.model.api.scheduling import PREEMPT_NEVER, PriorityClass
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.ownership import Owner, pods_of
+from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.round_amounts import smallest_amount
 from kschedx.model.cluster.views import ClusterView
 
@@ -46,10 +51,6 @@ class NeverPreempt(RaisePriority):
     code: ClassVar[str] = "never-preempt"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.PRIORITY
     drawback: ClassVar[str] = "its pods wait if there is no free room"
-
-    @property
-    def class_name(self) -> str:
-        return f"priority-{self.priority}-no-preemption"
 
     @property
     def message(self) -> str:
@@ -89,7 +90,8 @@ def propose_against_preemption(goal: GoalSearch) -> Iterator[Proposal]:
         cuts = _smaller_requests(workload, world.initial.store.workloads.get(Owner.of(workload)))
         yield ProposedEdits(tuple(cuts), owner=preemptor)
         # An empty `priority_class` means that the class has to be created.
-        never_preempt = NeverPreempt(min(priority, MAX_USER_PRIORITY), priority_class="")
+        name = new_class_name(ObjectName(*preemptor), world.initial.snapshot, "no-preemption")
+        never_preempt = NeverPreempt(min(priority, MAX_USER_PRIORITY), "", name)
         yield ProposedEdits((never_preempt,), owner=preemptor)
 
     # For a lasting loss of pods, the usual remedies for missing pods propose more room.
@@ -101,8 +103,10 @@ def propose_against_preemption(goal: GoalSearch) -> Iterator[Proposal]:
     if isinstance(victim, Rollable) and priority <= MAX_USER_PRIORITY:
         snapshot = world.initial.snapshot
         if pods := pods_of(snapshot, victim):
-            higher = priority_for(pods[0], priority, snapshot)
-            yield (RaisePriority(higher.priority, higher.priority_class),)
+            higher = priority_for(pods[0], priority, snapshot, is_exact=True)
+            yield (
+                RaisePriority(higher.priority, higher.priority_class, higher.new_name, priority),
+            )
 
 
 def _smaller_requests(workload: Workload, stored: Workload | None) -> Iterator[LowerRequest]:

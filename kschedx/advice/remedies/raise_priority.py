@@ -29,6 +29,7 @@ from kschedx.diagnosis.explain.forecasts.higher_priority import (
     priority_for,
 )
 from kschedx.diagnosis.explain.forecasts.priority_claim import deserves_priority
+from kschedx.diagnosis.explain.history.change import ChangeCode
 from kschedx.model.api.quantity import scheduler_amount
 from kschedx.model.api.scheduling import PREEMPT_NEVER
 from kschedx.model.cluster.pod_workload import top_workload
@@ -167,9 +168,13 @@ def raises_priority_without_reason(candidate: Fix, problem: Problem) -> bool:
 def outbids_class_of_victims(candidate: Fix, problem: Problem) -> bool:
     """Return whether a fix creates a PriorityClass only to outrank the class of its victims.
 
-    Only the victims whose priority is at least that of the pod count.
+    Only the victims whose priority is at least that of the pod count. A pod that was preempted may
+    outbid others, as nothing else would keep that from happening again.
     """
     if not (problem.pod and problem.cluster and _is_unasked_priority(candidate, problem)):
+        return False
+    displacement = problem.culprit.displacement if problem.culprit else None
+    if displacement is not None and displacement.change.code is ChangeCode.PREEMPTED:
         return False
     victims = (view.pod for view in map(problem.cluster.find, candidate.trial.evicts) if view)
     equal_or_higher = [pod for pod in victims if pod.priority >= problem.pod.priority]

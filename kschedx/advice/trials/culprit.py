@@ -37,7 +37,7 @@ from kschedx.model.cluster.placement import RequiredNodeAffinity
 from kschedx.model.cluster.pod_workload import top_workload
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.taints import DRAINING_MANAGERS
-from kschedx.replay.simulate.effect import Effect
+from kschedx.replay.simulate.effect import BARE_POD, Effect
 
 DROPS_NODE_RULE: Final = (DropNodeSelector, DropNodeAffinity, WidenNodeAffinity)
 """The edits that loosen a pod's nodeSelector or node affinity."""
@@ -132,23 +132,40 @@ def _workloads_of(pods: Iterable[Pod], problem: Problem) -> set[ObjectName]:
 def workloads_left_short(effects: Iterable[Effect], problem: Problem) -> list[Effect]:
     """Return the effects that show that a fix only moves the shortage to another workload.
 
-    An effect is what happens to one workload's Ready pods. A workload that is to blame may end with
-    fewer pods. It counts only if it ends with none, and is not one that runs to completion.
+    An effect is what happens to one workload's Ready pods. Only a workload that a controller keeps
+    running counts: a Job that loses a run is a cost, and not an outage. A workload that is to blame
+    may end with fewer pods, and counts only if it ends with none.
     """
     blamed = blamed_workloads(problem)
 
     def is_left_short(effect: Effect) -> bool:
-        if effect.workload not in blamed:
-            return effect.is_harmed
-        return effect.ends_down and not workload_kind(effect.workload.kind).runs_to_completion
+        if effect.workload.kind == BARE_POD or _runs_to_completion(effect):
+            return False
+        return effect.ends_down if effect.workload in blamed else effect.is_harmed
 
     return list(filter(is_left_short, effects))
 
 
+def _runs_to_completion(effect: Effect) -> bool:
+    return any(
+        workload_kind(name.kind).runs_to_completion for name in (effect.workload, effect.owner)
+    )
+
+
 def passes_shortage_on(candidate: Fix, problem: Problem) -> bool:
-    """Return whether the fix costs other workloads pods, or leaves the culprit without any."""
-    has_other_losses = candidate.losses(blamed_workloads(problem)).short > 0
-    return has_other_losses or bool(workloads_left_short(candidate.trial.effects, problem))
+    """Return whether the fix costs other workloads pods, or leaves the culprit without any.
+
+    Jobs do not count. A pod without a controller does, unless the user has asked about the fix.
+    """
+    effects = candidate.trial.effects
+    spared = {effect.workload for effect in effects if _runs_to_completion(effect)}
+    bare_pods = [effect for effect in effects if effect.workload.kind == BARE_POD]
+    if candidate.edits == (problem.asked_priority,):
+        spared.update(effect.workload for effect in bare_pods)
+    elif any(effect.is_bystander and effect.ends_down for effect in bare_pods):
+        return True
+    has_other_losses = candidate.losses(spared | blamed_workloads(problem)).short > 0
+    return has_other_losses or bool(workloads_left_short(effects, problem))
 
 
 def losses_of(candidate: Fix, problem: Problem) -> Losses:
@@ -197,9 +214,9 @@ def _only_gives_back(candidate: Fix, suspect: Suspect, problem: Problem) -> bool
 
 
 def outbids(edit: RaisePriority, others: Iterable[Pod]) -> bool:
-    """Return whether the edit creates a PriorityClass just above the class of one of `others`."""
+    """Return whether the edit creates a PriorityClass only to outrank that of one of `others`."""
     return not edit.priority_class and any(
-        pod.spec.priority_class_name and pod.priority > 0 and pod.priority + 1 == edit.priority
+        pod.spec.priority_class_name and pod.priority > 0 and pod.priority + 1 == edit.least
         for pod in others
     )
 

@@ -43,6 +43,7 @@ _MAX_LINES: Final = 4
 """Maximum number of lines on the workloads that lose pods."""
 _MAX_WORKLOADS: Final = 8
 """Maximum number of workloads that a row on evictions names."""
+_CASCADE: Final = "evicted pods preempt others in turn"
 
 
 def eviction_rows(
@@ -74,6 +75,21 @@ def rows_beside_table(outcome: Outcome, naming: Naming) -> Iterator[Row]:
         yield Row(Label.PREEMPTION, text, is_replayed=True)
     for text in _describe_budgets(outcome, naming):
         yield Row(Label.PREEMPTION, text, is_detail=True, is_replayed=True)
+    yield from _doubt_rows(outcome, naming)
+
+
+def victim_rows(outcome: Outcome, naming: Naming) -> Iterator[Row]:
+    """Yield the `eviction_rows` that a table of the evicted pods makes needless."""
+    beside_table = {row.text for row in rows_beside_victims(outcome, naming)}
+    return (row for row in eviction_rows(outcome, naming) if row.text not in beside_table)
+
+
+def rows_beside_victims(outcome: Outcome, naming: Naming) -> Iterator[Row]:
+    """Yield the rows on preemption for an answer whose table already lists the evicted pods."""
+    cascade = _CASCADE if outcome.cascades else ""
+    restart_group = restart_group_clause(outcome.victims, naming.cluster.snapshot, naming.namespace)
+    for text in filter(None, (cascade, restart_group, *_describe_budgets(outcome, naming))):
+        yield Row(Label.PREEMPTION, text, is_replayed=True)
     yield from _doubt_rows(outcome, naming)
 
 
@@ -114,7 +130,7 @@ def describe_victims(harm: Harm, naming: Naming, *, varies: bool = False) -> str
         return _describe_lost_pods(harm.losses[0], naming)
     workloads = describe_workloads([loss.workload for loss in harm.losses], naming)
     if varies:  # each run evicts pods of only some of these workloads
-        return f"{_format_victim_count(harm)}, which timing chooses among those of {workloads}"
+        return f"{_format_victim_count(harm)} from among {workloads}"
     return f"{_format_victim_count(harm)} of {workloads}"
 
 
@@ -156,7 +172,7 @@ def _victims_and_fates(outcome: Outcome, naming: Naming) -> Iterator[str]:
             count = format_range(loss.fewest, loss.most)
             yield f"evicts {count} of its own old pods, which the rollout replaces anyway"
     if outcome.cascades:
-        yield "evicted pods preempt others in turn"
+        yield _CASCADE
     yield from _describe_chance(harm, outcome, naming)
     if clause := restart_group_clause(outcome.victims, naming.cluster.snapshot, naming.namespace):
         yield clause

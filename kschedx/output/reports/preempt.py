@@ -14,28 +14,33 @@ cluster, and the verdict does not rest on its counts.
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import Fixes, fix_by_number
 from kschedx.base.published import Hidden, NodeNames, published
+from kschedx.base.record import replace
 from kschedx.base.words import (
     as_sentence_keeping_names,
     format_count,
-    format_range,
     inflect,
     join_best_node_names,
     join_few_names,
     join_names,
 )
+from kschedx.diagnosis.explain.forecasts.higher_priority import describe_class
 from kschedx.diagnosis.explain.history.change import RecentChange
 from kschedx.diagnosis.explain.reported.placement import Nomination
 from kschedx.diagnosis.explain.topic import Topic, TopicParagraph
-from kschedx.diagnosis.rows.outcomes import describe_scheduled_pods
-from kschedx.diagnosis.rows.row import Row, in_label_order
+from kschedx.diagnosis.rows.row import Label, Row, in_label_order
+from kschedx.diagnosis.rows.victim_table import VictimTable
 from kschedx.model.cluster.names import relative_name
 from kschedx.model.cluster.references import ObjectName
 from kschedx.output.reports.admission import AdmissionExplanation, QuotaHolder
 from kschedx.output.reports.candidates import RankedCandidate, Shortlist
+from kschedx.output.reports.preempt_sentences import (
+    describe_lasting_harm,
+    describe_progress,
+    describe_victim_count,
+)
 from kschedx.output.reports.rejected_nodes import (
     RejectedNodes,
     rejected_node_paragraphs,
@@ -50,11 +55,14 @@ COMPARISON_HEADING: Final = "Compared from left to right; the first difference d
 CRITERIA_HEADERS: Final = (
     "PDB violations",
     "top priority",
-    "sum, each + 2^31",
     "pods",
+    "sum of priorities",
     "latest start",
 )
-"""The column headers for the criteria by which the scheduler picks a node, in its order."""
+"""The column headers for the criteria by which the scheduler picks a node, in their order.
+
+The scheduler compares the sums first, but adds so much to each priority that fewer pods win.
+"""
 
 
 class PreemptReport(PodReport, kw_only=True):
@@ -71,6 +79,8 @@ class PreemptReport(PodReport, kw_only=True):
     """Whether the pod is allowed to preempt other pods."""
     ineligible_reason: str = ""
     """The scheduler's reason why the pod may not preempt other pods."""
+    never_preempts: Hidden[bool] = False
+    """Whether the pod has the preemptionPolicy Never."""
     ineligible_cause: Hidden[str] = ""
     """Why the pod may not preempt, as the words that follow "because of" in the verdict."""
     tried: NodeNames = ()
@@ -115,14 +125,19 @@ class PreemptReport(PodReport, kw_only=True):
     Kueue then decides whom to evict. If no pod exists yet, `pod` has the name of the workload.
     """
     priority_class: str = ""
-    """The pod's PriorityClass, or the one that is assumed; empty if it has none."""
+    """The pod's PriorityClass, or the one that is assumed; empty if it has none.
+
+    It is also empty if no class has the value of --priority.
+    """
     is_class_assumed: bool = False
-    """Whether `priorityClass` comes from the option --priority-class."""
+    """Whether the priority comes from the option --priority-class or --priority."""
     outcome: Outcome | None = None
     """How far the pod's whole workload gets with `priorityClass`; null if that was not simulated.
 
     It has the victims of all waiting pods. The other fields describe the dry run for one pod.
     """
+    victim_table: VictimTable = VictimTable()
+    """The pods that are evicted for all waiting pods, at `higherPriority` if that is set."""
     higher_priority: HigherPriority | None = None
     """The lowest priority with which the pod would preempt; null unless it needs a higher one."""
     no_priority_helps: bool = False
@@ -130,9 +145,11 @@ class PreemptReport(PodReport, kw_only=True):
     recorded_victims: tuple[RecordedVictim, ...] | None = None
     """The workloads whose pods the workload asked about has preempted, as events record it.
 
-    Null if that workload has a Pending pod. Without one, nothing is replayed, and `pod` has the
-    name of the workload.
+    Null if that workload has a Pending pod. Without one, `pod` has the name of the workload, which
+    is empty if none was asked about. Only the rollout of an assumed class is then simulated.
     """
+    may_lack_blocking_pods: Hidden[bool] = False
+    """Whether the pod fits only the pods in the input, which lacks some that may be in its way."""
     left_short: Hidden[tuple[Effect, ...]] = ()
     """The effects on other workloads that would lack pods after the evictions."""
     nomination: Nomination | None = None
@@ -140,9 +157,11 @@ class PreemptReport(PodReport, kw_only=True):
     fixes: Fixes | None = None
     """What to do next; null if the pod fits, or if no search for fixes was made."""
     rows: tuple[Row, ...] = ()
-    """The facts that decide, and the victims at the pod's own priority."""
-    priority_rows: Hidden[tuple[Row, ...]] = ()
-    """The labelled facts on the victims at an assumed or a higher priority."""
+    """The facts that decide, and what the evictions do besides."""
+    victim_rows: Hidden[tuple[Row, ...]] = ()
+    """What `victim_table` says, with one row for each workload."""
+    rows_in_table: Hidden[tuple[Row, ...]] = ()
+    """The rows of the fix with this priority that only repeat `victim_table`."""
     outlook: tuple[str, ...] = ()
     """A sentence on what happens if nobody acts; empty if unknown, or if a class is assumed."""
     needs_system_class: Hidden[bool] = False
@@ -175,7 +194,8 @@ class PreemptReport(PodReport, kw_only=True):
     @property
     def _gets_node(self) -> bool:
         """Whether the dry run surely finds a node for the pod, with or without evictions."""
-        return bool(self.winners or (self.nominated and self.enabled)) and not self.undecided_by
+        is_in_doubt = self.undecided_by or self.may_lack_blocking_pods
+        return bool(self.winners or (self.nominated and self.enabled)) and not is_in_doubt
 
     @property
     def helps_only_some(self) -> bool:
@@ -192,7 +212,8 @@ class PreemptReport(PodReport, kw_only=True):
         """
         if self.higher_priority is not None:
             return self.higher_priority.outcome
-        return self.outcome if self._gets_node or self.nomination_under_way else None
+        may_evict = self._gets_node or self.nomination_under_way or not self.has_pending_pod
+        return self.outcome if may_evict else None
 
     @property
     def nomination_under_way(self) -> Nomination | None:
@@ -233,27 +254,33 @@ class PreemptReport(PodReport, kw_only=True):
         return str(self.workload or f"pod {self.pod.key}")
 
     def _verdict_without_pending_pod(self, victims: Sequence[RecordedVictim]) -> str:
+        if self.workload is None:
+            where = f" in namespace {self.pod.namespace}" if self.pod.namespace else ""
+            return f"Not needed: no pod{where} waits for a node."
         state = f"{self._subject} has no Pending pod"
+        if self.is_class_assumed:
+            return f"Not needed now: {state}. {self._describe_rollout_of_class()}"
         if not victims:
             return f"{state}, and kschedx found no record that it has preempted one."
         pods = format_count(sum(victim.preempted_count for victim in victims), "pod")
         names = join_few_names([victim.workload.key for victim in victims])
         return f"{state}, and has preempted {pods} of {names}."
 
-    @property
-    def _moved_problem(self) -> str:
-        """What the evictions move to other workloads, such as "the outage to shop/cart"."""
-        down = [effect for effect in self.left_short if effect.ends_down]
-        others = [effect for effect in self.left_short if not effect.ends_down]
-        names = join_few_names([effect.workload.key for effect in (*down, *others)])
-        return f"the {'outage' if down else 'shortage'} to {names}"
+    def _describe_rollout_of_class(self) -> str:
+        """Return sentences on what the assumed class does to a workload whose pods all run."""
+        outcome = self.outcome
+        if outcome is None or not outcome.replaces_pods:
+            return f"Only its future pods would get {self._assumed_class}."
+        rollout = f"the rollout that gives it {self._assumed_class}"
+        if outcome.not_checked:
+            return f"It is not known whom {rollout} would evict."
+        victims = describe_victim_count(outcome.harm.fewest, outcome.harm.most)
+        return self._with_lasting_harm(f"In {rollout}, {victims}.")
 
-    @property
-    def _surely_moves_problem(self) -> bool:
-        """Whether a victim stays without a node in every order of events."""
-        outcome = self.outcome_of_evictions
-        has_pending = outcome is not None and outcome.harm.fewest_pending > 0
-        return has_pending or any(effect.always_ends_with_fewer_pods for effect in self.left_short)
+    def _with_lasting_harm(self, sentence: str) -> str:
+        """Return the sentence, and another on the workloads that do not recover, if any."""
+        harm = describe_lasting_harm(self.outcome_of_evictions, self.left_short, self.victim_table)
+        return f"{sentence} {harm}".rstrip()
 
     def _verdict_without_dry_run(self) -> str:
         """Return the verdict if something other than the dry run decides it; otherwise ""."""
@@ -271,46 +298,67 @@ class PreemptReport(PodReport, kw_only=True):
             if not nomination.fits_after:
                 return f"No: {has_preempted}, but that is not enough."
             return f"Yes: {has_preempted}, and waits for {inflect(count, 'it', 'them')} to stop."
+        if self.may_lack_blocking_pods:
+            return (
+                f"Not known: the scheduler finds other pods in the way of {self._subject}, "
+                "and the input lacks some pods."
+            )
         if not self.eligible:
-            return f"No: {self._subject} may not preempt, because of {self.ineligible_cause}."
+            return self._verdict_if_ineligible()
         if self.undecided_by:
             not_replayed = not_replayed_clause(self.undecided_by)
             return f"Not known: {not_replayed}, and may reject {self._subject}."
         return ""
 
+    def _verdict_if_ineligible(self) -> str:
+        """Return the verdict if the pod may not preempt, with what another class would do."""
+        reason = f"because of {self.ineligible_cause}"
+        if self.never_preempts and self.priority_class:
+            reason = f"as PriorityClass {self.priority_class} has preemptionPolicy Never"
+        verdict = f"No: {self._subject} may not preempt, {reason}."
+        if (higher := self.higher_priority) is None:
+            return verdict
+        return f"{verdict} With {higher.priority_text}, {self._describe_result()}"
+
     def _verdict_with_node(self) -> str:
         """Return the verdict if the pod gets a node in the dry run, with or without evictions."""
-        assumed = f"with PriorityClass {self._priority_text}, " if self.is_class_assumed else ""
-        subject = f"{assumed}{self._subject}"
-        outcome = self.outcome if self.outcome and not self.outcome.not_checked else None
+        outcome = self._checked_outcome
         # This pod may fit as it is, while other pods of its workload still have to evict.
         # `harm.most` is the largest number of victims in any simulated order of events.
-        if self.winners and not (outcome and outcome.harm.most):
-            if outcome and self.helps_only_some:
-                return f"No: {subject} would evict nothing, and {_describe_progress(outcome)}."
-            return f"Not needed: {subject} {self.dry_run_result}."
-        if outcome is None:
-            return f"Yes: {subject} {self.dry_run_result}."
-        would_evict = f"{subject} would evict {_describe_victims(outcome, self.nominated)}"
-        if not self.helps_only_some:
-            answer = self._with_harm_warning("Yes")
-            if outcome.waiting <= 1 and outcome.harm.most:
-                return f"{answer}: {would_evict}."  # "Yes" implies that the only pod is scheduled
-            return f"{answer}: {would_evict}, and {_describe_progress(outcome)}."
-        # Some pods may keep waiting. `best` is the outcome of the most favourable order of events.
-        if not outcome.best.placed:
-            return f"No: {would_evict}, but {_describe_progress(outcome)}."
-        answer = "Only in part" if outcome.best.placed < outcome.waiting else "Perhaps"
-        return (
-            f"{self._with_harm_warning(answer)}: {would_evict}, and {_describe_progress(outcome)}."
-        )
+        if self.winners and not (outcome and outcome.harm.most) and not self.helps_only_some:
+            assumed = f"with {self._assumed_class}, " if self.is_class_assumed else ""
+            return f"Not needed: {assumed}{self._subject} {self.dry_run_result}."
+        answer = self._answer if outcome is None or outcome.harm.most or self.nominated else "No"
+        assumed = f", with {self._assumed_class}" if self.is_class_assumed else ""
+        return f"{answer}{assumed}: {self._describe_result()}"
 
-    def _with_harm_warning(self, answer: str) -> str:
-        """Return an answer such as "Yes", with a warning if the evictions leave others short."""
-        if not self.left_short:
-            return answer
-        moves = "moves" if self._surely_moves_problem else "may move"
-        return f"{answer}, but that {moves} {self._moved_problem}"
+    @property
+    def _checked_outcome(self) -> Outcome | None:
+        """The simulation with the evictions; None if there is none whose counts can be trusted."""
+        outcome = self.outcome_of_evictions
+        return None if outcome is None or outcome.not_checked else outcome
+
+    @property
+    def _answer(self) -> str:
+        """Whether the evictions get the waiting pods a node, such as "Yes" or "Only in part"."""
+        outcome = self._checked_outcome
+        if outcome is None or outcome.placed >= outcome.waiting:
+            return "Yes"
+        # `best` is the outcome of the most favourable order of events.
+        if not outcome.best.placed:
+            return "No"
+        return "Only in part" if outcome.best.placed < outcome.waiting else "Perhaps"
+
+    def _describe_result(self) -> str:
+        """Return who gets a node, how many pods are evicted, and who does not recover."""
+        if (outcome := self._checked_outcome) is None:
+            count = len(self.victim_table.pods)
+            progress = f"pod {self.pod.key} gets a node"
+            victims = describe_victim_count(count, count)
+        else:
+            progress = describe_progress(outcome, self._subject)
+            victims = describe_victim_count(outcome.harm.fewest, outcome.harm.most)
+        return self._with_lasting_harm(f"{progress}, and {victims}.")
 
     def _verdict_without_node(self) -> str:
         """Return the verdict if the dry run finds no node."""
@@ -320,23 +368,21 @@ class PreemptReport(PodReport, kw_only=True):
             scope = "" if self.too_small else " at any priority"
             obstacle = self._describe_obstacle()
             return f"No: preemption cannot help {self._subject}{scope}, as {obstacle}."
-        preposition = "with PriorityClass" if self.is_class_assumed else "at its priority,"
-        cannot_evict = f"{self._subject} cannot evict anything {preposition} {self._priority_text}"
-        higher = self.higher_priority
-        if higher and self.left_short:
-            moves = "would only move" if self._surely_moves_problem else "may only move"
-            return (
-                f"A higher priority {moves} {self._moved_problem}. "
-                f"{as_sentence_keeping_names(cannot_evict)}"
-            )
-        fixes = self.fixes.items if self.fixes else ()
-        shown_fixes = (fix for fix in fixes if not fix.is_detail)
-        if higher and any(isinstance(fix.edits[0], RaisePriority) for fix in shown_fixes):
-            return (
-                f"Only with a higher priority: {cannot_evict}. "
-                f"With {higher.priority_text} it could."
-            )
-        return f"No: {cannot_evict}. {as_sentence_keeping_names(self._describe_obstacle())}"
+        if self.is_class_assumed:
+            priority = f"with {self._assumed_class}"
+        else:
+            priority = f"at its priority, {self._priority_text}"
+        cannot_evict = f"No: {self._subject} cannot evict anything {priority}."
+        if (higher := self.higher_priority) is None:
+            return f"{cannot_evict} {as_sentence_keeping_names(self._describe_obstacle())}"
+        result = f"{higher.priority_text}, {self._describe_result()}"
+        if self.is_class_assumed or self._answer == "No":
+            return f"{cannot_evict} With {result}"
+        return f"Only with a higher priority: with {result}"
+
+    @property
+    def _assumed_class(self) -> str:
+        return describe_class(self.priority_class, self.pod.priority)
 
     def _verdict_for_kueue(self, admission: AdmissionExplanation) -> str:
         """Return the verdict for a job that waits for Kueue, which then decides whom to evict."""
@@ -375,7 +421,8 @@ class PreemptReport(PodReport, kw_only=True):
     def criteria_values(self, candidate: RankedCandidate) -> tuple[str, ...]:
         """Return a candidate's value for each of the `CRITERIA_HEADERS`."""
         violations = str(candidate.violations) if self.budgets_read else "not known"
-        numbers = candidate.highest_priority, candidate.priority_sum, len(candidate.victims)
+        priority_sum = sum(victim.pod.priority for victim in candidate.victims)
+        numbers = candidate.highest_priority, len(candidate.victims), priority_sum
         return violations, *map(str, numbers), candidate.started or "not known"
 
     @property
@@ -419,10 +466,9 @@ class PreemptReport(PodReport, kw_only=True):
 
     @published
     def story(self) -> tuple[str, ...]:
-        """The rows as plain lines, with those on an assumed or a higher priority."""
-        return tuple(
-            row.statement.text for row in in_label_order((*self.rows, *self.priority_rows))
-        )
+        """The rows as plain lines, with some on the victims."""
+        victims = (replace(row, label=Label.PREEMPTION) for row in self.victim_rows)
+        return tuple(row.statement.text for row in in_label_order((*victims, *self.rows)))
 
     @property
     def dry_run_budgets(self) -> tuple[str, ...]:
@@ -509,24 +555,3 @@ class PreemptReport(PodReport, kw_only=True):
 def _on_nodes(nodes: Sequence[str]) -> str:
     """Return "on n1" for one node, or words such as "on the 3 nodes that it may use"."""
     return f"on the {len(nodes)} nodes that it may use" if len(nodes) > 1 else f"on {nodes[0]}"
-
-
-def _describe_victims(outcome: Outcome, nominated: Sequence[str]) -> str:
-    """Return words such as "2 or 3 pods", with their node if no order of events changes it."""
-    harm = outcome.harm
-    nodes = outcome.victim_nodes
-    if not harm.most:
-        return "no running pod"
-    pods = format_range(harm.fewest, harm.most, format_count(harm.most, "pod"))
-    # `harm_range` is set if the order of events matters, and `evicted_instead` if the scheduler may
-    # choose other victims.
-    is_one_node = len(nodes) == 1 and outcome.harm_range is None and not outcome.evicted_instead
-    if is_one_node and nodes[0] in nominated:  # the scheduler may choose any nominated node
-        return f"{pods} on {join_best_node_names(nominated)}"
-    return f"{pods} on {nodes[0]}" if is_one_node else pods
-
-
-def _describe_progress(outcome: Outcome) -> str:
-    """Return a clause on how many of the waiting pods get a node."""
-    is_futile = outcome.waiting and not outcome.best.placed
-    return "no waiting pod is scheduled" if is_futile else describe_scheduled_pods(outcome)

@@ -6,6 +6,7 @@ a `PreemptReport`. `answers/preempt.py` then adds the rest, such as the fixes.
 """
 
 from kschedx.diagnosis.explain.rejections.blockers import causes_of, unchecked_causes
+from kschedx.model.api.scheduling import PREEMPT_NEVER
 from kschedx.model.cluster.references import PodReference
 from kschedx.output.reports.candidates import RankedCandidate, Shortlist, possible_nominations
 from kschedx.output.reports.preempt import PreemptReport
@@ -63,6 +64,7 @@ def dry_run_report(
         enabled=dry_run.enabled,
         eligible=dry_run.eligible,
         ineligible_reason=dry_run.ineligible_reason,
+        never_preempts=attempt.pod.pod.spec.preemption_policy == PREEMPT_NEVER,
         ineligible_cause=dry_run.ineligible_cause,
         tried=dry_run.tried_nodes,
         not_helpful=not_helpful,

@@ -12,7 +12,7 @@ not terminating already), the keys of all pods that could have been chosen ("equ
 """
 
 from collections import Counter
-from collections.abc import Container, Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.model.api.core import ConfigMap
@@ -43,6 +43,8 @@ from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.outcome import Evictions, Outcome, PoolGrowth, Stop, StopCode
 from kschedx.replay.simulate.scheduling import why_pending
 from kschedx.replay.simulate.store import ObjectStore
+from kschedx.replay.simulate.victim import Aftermath, PreemptedPod
+from kschedx.replay.simulate.victim_reader import read_victims
 from kschedx.replay.simulate.world import World
 
 
@@ -81,6 +83,7 @@ class EndState(Record, dict=True):
         still_waiting = max(0, needed - sum(bool(live.node) for live in self._final_pods))
         # A pod that a lower number of replicas removes gets no node, and lacks none.
         waiting -= min(waiting, max(0, self._wanted_before - self._wanted))
+        evictions = dict(self._evictions())
         return Outcome(
             ObjectName(*self.owner),
             self._wanted,
@@ -93,7 +96,7 @@ class EndState(Record, dict=True):
             replaces_pods=len(self._only_updated(had_node)) < len(had_node) or self._restarts_pods,
             stop=self._find_stop(),
             added_nodes=tuple(self._added_nodes()),
-            evictions=tuple(self._evictions()),
+            evictions=tuple(evictions.values()),
             evicted_instead=self._alternative_victims(),
             cascades=self._cascades,
             broken_budgets=self._broken_budgets(),
@@ -102,6 +105,10 @@ class EndState(Record, dict=True):
             not_checked=self._why_not_checked(),
             nodes=tuple(dict.fromkeys(e.node for e in self._own_events if e.code == "bound")),
             effects=self._effects(),
+            preempted_pods=tuple(self._preempted_pods(evictions)),
+            possible_victims=frozenset(
+                live.key for live in (*self._victims, *self._equal_pods) if live.active
+            ),
         )
 
     def _assumptions(self) -> Iterator[str]:
@@ -303,8 +310,8 @@ class EndState(Record, dict=True):
         may_run = self.whole_change is not None
         return [live for live in pods if live.active and (live.node or may_run or not live.owner)]
 
-    def _evictions(self) -> Iterator[Evictions]:
-        """Yield the preempted pods of each workload, with the number that get a node again."""
+    def _evictions(self) -> Iterator[tuple[Owner, Evictions]]:
+        """Yield each workload and its preempted pods, with the number that get a node again."""
         for owner, lost in evictions_by_workload(self._victims, self.before).items():
             effect = self._reader.effect(owner)
             not_returning = len(lost.pods) if owner.kind == BARE_POD else effect.unplaced
@@ -312,7 +319,16 @@ class EndState(Record, dict=True):
                 not_returning = max(0, lost.of - _count_with_node(owner, self.world.store))
             returning = None if effect.not_checked else max(0, len(lost.pods) - not_returning)
             autoscaler = self._awaited_autoscaler(owner)
-            yield replace(lost, returning=returning, awaited_autoscaler=autoscaler)
+            yield owner, replace(lost, returning=returning, awaited_autoscaler=autoscaler)
+
+    def _preempted_pods(self, evictions: Mapping[Owner, Evictions]) -> Iterator[PreemptedPod]:
+        for owner, lost in evictions.items():
+            fixed = None
+            if self._reader.effect(owner).failure:
+                fixed = Aftermath.FAILS_JOB
+            elif owner == self.owner:
+                fixed = Aftermath.REPLACED
+            yield from read_victims(owner, lost, self.world, self.before, fixed)
 
     def _awaited_autoscaler(self, owner: Owner) -> str:
         """Return the autoscaler that has added the node of a new pod of `owner`; "" if none."""
@@ -321,11 +337,15 @@ class EndState(Record, dict=True):
                 return autoscaler_of_node(node)
         return ""
 
+    @cached_property
+    def _equal_pods(self) -> list[LivePod]:
+        """The running pods that the scheduler could just as well have chosen as victims."""
+        keys = {key for event in self._preemptions for key in event.facts["equals"]}
+        return [live for live in map(self.before.store.pods.get, keys) if live and live.node]
+
     def _alternative_victims(self) -> tuple[ObjectName, ...]:
         """Return the spared workloads whose pods the scheduler could just as well have chosen."""
-        keys = {key for event in self._preemptions for key in event.facts["equals"]}
-        pods = [live for live in map(self.before.store.pods.get, keys) if live and live.node]
-        possible = evictions_by_workload(pods, self.before)
+        possible = evictions_by_workload(self._equal_pods, self.before)
         chosen = evictions_by_workload(self._victims, self.before)
         return tuple(sorted(possible[owner].workload for owner in possible.keys() - chosen.keys()))
 

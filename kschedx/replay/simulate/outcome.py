@@ -17,6 +17,7 @@ from kschedx.base.record import Record, replace
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.references import ObjectName
 from kschedx.replay.simulate.effect import BARE_POD, Effect, combine_across_orders
+from kschedx.replay.simulate.victim import PreemptedPod, victims_across
 
 
 class StopCode(enum.StrEnum):
@@ -331,6 +332,10 @@ class Outcome(Record):
     """The effects on this workload and on those that lose pods to it, the worst first."""
     stuck_neighbours: Hidden[tuple[StuckNeighbour, ...]] = ()
     """The rollouts of other workloads that the fix starts, and that get stuck."""
+    preempted_pods: Hidden[tuple[PreemptedPod, ...]] = ()
+    """Each victim of preemption in this order of events."""
+    possible_victims: Hidden[frozenset[str]] = frozenset()
+    """The pods that are preempted in any order of events, or are as good a choice as those."""
 
     @published
     def reaches_goal(self) -> bool:
@@ -451,6 +456,8 @@ class Outcome(Record):
             evicted_instead=tuple(sorted(possibly_hit - hit_in_worst_run)),
             cascades=any(run.cascades for run in runs),
             effects=combine_across_orders([run.effects for run in runs]),
+            preempted_pods=tuple(victims_across([run.preempted_pods for run in runs])),
+            possible_victims=frozenset().union(*(run.possible_victims for run in runs)),
         )
         harm = Harm.across(runs)
         harm_varies = harm.summary_key != worst.harm.summary_key

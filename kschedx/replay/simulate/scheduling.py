@@ -203,7 +203,8 @@ def _pending_pod(world: World, entry: QueuedPod) -> LivePod | None:
 
 def _apply_decision(world: World, decision: Decision, entry: QueuedPod, live: LivePod) -> None:
     if decision.winners:
-        bind(world, live, _pick_node(world, live, decision.winners))
+        node = _pick_node(world, live, decision.winners)
+        bind(world, live, node, tied=len(decision.winners) > 1)
         return
     if decision.unknown_reason:
         world.not_checked[live.key] = decision.unknown_reason
@@ -227,10 +228,10 @@ def _start_on_named_node(world: World, live: LivePod) -> None:
         bind(world, live, node.name)
 
 
-def bind(world: World, live: LivePod, node: str) -> None:
+def bind(world: World, live: LivePod, node: str, *, tied: bool = False) -> None:
     """Bind a pod and its claims, and hand it to the kubelet."""
     bind_claims(world, live.view, node)
-    kubelet.admit(world, world.bind(live, node))
+    kubelet.admit(world, world.bind(live, node, tied=tied))
 
 
 def record_failure(world: World, live: LivePod, decision: Decision) -> None:

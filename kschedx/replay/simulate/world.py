@@ -316,8 +316,11 @@ class World(WorldState):
         self.notify_pod_changed(live)
         return live
 
-    def bind(self, live: LivePod, node: str) -> LivePod:
-        """Bind a pending pod to a node, and return the bound pod."""
+    def bind(self, live: LivePod, node: str, *, tied: bool = False) -> LivePod:
+        """Bind a pending pod to a node, and return the bound pod.
+
+        `tied` says that the scheduler has picked the node from several with the same score.
+        """
         status = replace(live.pod.status, nominated_node_name="")
         pod = live.pod.with_spec(node_name=node)
         view = self.views.of(replace(pod, status=status))
@@ -328,7 +331,10 @@ class World(WorldState):
         self.store.pods.put(bound)
         self.queue.remove(live.key)
         self.policy.on_assumed(self, bound)
-        self.record("bound", bound)
+        if tied:
+            self.record("bound", bound, tied=True)
+        else:
+            self.record("bound", bound)
         self.notify_pod_changed(live)
         # A bound pod can help pending pods too, such as those with an affinity to it.
         self._requeue(PodEvent(PodChangeKind.ADDED, view))

@@ -11,8 +11,8 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.scheduling import PriorityClass
 from tests.builders import cluster, pod
 
-CREATE = "kubectl create priorityclass priority-7 --value=7"
-CLASS = '{"op":"add","path":"%s/priorityClassName","value":"priority-7"}'
+CREATE = "kubectl create priorityclass web-priority --value=7"
+CLASS = '{"op":"add","path":"%s/priorityClassName","value":"web-priority"}'
 COMPUTED = (
     '{"spec":{"nodeName":null,"priority":null,"preemptionPolicy":null,"ephemeralContainers":null}}'
 )
@@ -34,11 +34,11 @@ def step(edit: Edit, *objects: Object, **waiting: Any) -> Step:
 
 
 def test_a_missing_class_is_created() -> None:
-    known, unknown = RaisePriority(7, "high"), RaisePriority(7, "")
+    known, unknown = RaisePriority(7, "high"), RaisePriority(7, "", "web-priority")
     raised, after = unknown.apply(pod(), cluster())
 
-    assert (raised.spec.priority, raised.spec.priority_class_name) == (7, "priority-7")
-    assert after.snapshot.all(PriorityClass)["priority-7"].value == 7
+    assert (raised.spec.priority, raised.spec.priority_class_name) == (7, "web-priority")
+    assert after.snapshot.all(PriorityClass)["web-priority"].value == 7
     assert (step(known).prerequisite, step(unknown).prerequisite) == ("", CREATE)
 
 
@@ -46,7 +46,7 @@ def test_a_missing_class_is_created() -> None:
 def test_a_recreated_pod_keeps_nothing_that_the_api_server_computed(policy: str) -> None:
     wanted = pod("wanted", priority=7, spec={"preemptionPolicy": policy})
 
-    made = AllowPreemption(7, "").step(wanted, cluster(wanted))
+    made = AllowPreemption(7, "", "web-priority").step(wanted, cluster(wanted))
 
     assert CLASS % "/spec" in made.command
     assert made.command.endswith(
@@ -70,7 +70,7 @@ def test_a_recreated_pod_keeps_nothing_that_the_api_server_computed(policy: str)
 def test_the_manifest_is_changed_once_the_class_exists(
     metadata: dict[str, Any], paths: list[str]
 ) -> None:
-    made = step(RaisePriority(7, ""), metadata=metadata)
+    made = step(RaisePriority(7, "", "web-priority"), metadata=metadata)
 
     assert (made.command, made.prerequisite) == ("", CREATE)
     assert [operation["path"] for operation in made.patch] == paths

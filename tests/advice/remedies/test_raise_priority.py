@@ -26,7 +26,7 @@ def test_higher_priority_fix_evicts_the_competing_pod() -> None:
     assert "Job hungry" in texts(fix, Label.HARM)
     assert "any pod of lower priority" in texts(fix, Label.HARM)
     assert "come back" in texts(fix, Label.UNSURE)
-    assert fix.commands[0] == "kubectl create priorityclass priority-1 --value=1"
+    assert fix.commands[0] == "kubectl create priorityclass web-priority --value=1000"
     assert fix.commands[1].startswith("kubectl patch statefulset/web -n default --type=merge -p")
 
 
@@ -121,7 +121,7 @@ CLASSES = [
     priority_class("top", 1000),
     priority_class("polite", 50, preemptionPolicy="Never"),
 ]
-NEW_CLASS = Priority(10, "")
+NEW_CLASS = Priority(30, "", "own-priority", least=10)
 HIGH = Priority(100, "high")
 
 
@@ -142,14 +142,37 @@ HIGH = Priority(100, "high")
         pytest.param("DaemonSet", [user_of("high", "ReplicaSet")], NEW_CLASS, id="no-agent"),
         pytest.param(
             "Job",
-            [priority_class("priority-10", 10)],
-            Priority(10, "priority-10"),
+            [priority_class("own-priority", 30)],
+            Priority(30, "own-priority"),
             id="made-before",
         ),
-        pytest.param("Job", [priority_class("priority-10", 7)], Priority(11, ""), id="name-taken"),
+        pytest.param(
+            "Job",
+            [priority_class("own-priority", 7)],
+            Priority(30, "", "own-priority-2", least=10),
+            id="name-taken",
+        ),
     ],
 )
 def test_class_is_the_lowest_that_peers_use_or_else_new(kind, others, chosen):
     snapshot = cluster(node("n1"), CLASSES, others, pod("own", "1", owner=(kind, "own")))
 
     assert priority_for(snapshot.all(Pod)["default/own"], 10, snapshot) == chosen
+
+
+@pytest.mark.parametrize(
+    ("values", "least", "chosen"),
+    [
+        ([], 1, 1000),
+        ([100, 1000], 101, 500),
+        ([1000], 1001, 5000),
+        ([1000, 2000], 1001, 1500),
+        ([10, 11], 11, 11),
+        ([999_999_999], 1_000_000_000, 1_000_000_000),
+    ],
+)
+def test_new_class_gets_a_round_value_below_the_next_one_in_use(values, least, chosen):
+    classes = [priority_class(f"class-{value}", value) for value in values]
+    snapshot = cluster(node("n1"), classes, pod("own", "1", owner=("Job", "own")))
+
+    assert priority_for(snapshot.all(Pod)["default/own"], least, snapshot).priority == chosen

@@ -74,7 +74,7 @@ def answer_and_footnotes(text: str) -> list[str]:
 OWN_FILTER = {"extenders": [{"urlPrefix": "http://x", "filterVerb": "filter"}]}
 UNCHECKED = "default/wanted: undecided: some rules could not be checked"
 UNDECIDED, FITS, HELPLESS = "Not known", "Not needed", "No"
-EVICTS = "Yes, but that moves the shortage to default/batch"
+EVICTS = "Yes"
 DEPENDS = "Not replayed  Own"
 WOULD_FIT = (UNDECIDED, "fits a without preemption")
 WOULD_EVICT = (UNDECIDED, "would evict 1 pod on a")
@@ -184,6 +184,7 @@ def test_preempt_explains_the_effect_of_the_candidate_limit(alike: int, said: st
     report = preempt(held, PreemptQuestion("wanted"), set_up(SchedulerChoice(version="1.35")))
     text = render_preempt(report, Style(200, details=True))
 
-    assert "1 pod on n-000, n-001 or " in Screen.of(text).verdict
+    assert "1 pod is evicted" in Screen.of(text).verdict
+    assert "Chance picks the victim" in text
     assert ("n-010" in Screen.of(text).rows.get("Unsure", "")) == (alike < len(names))
     assert f"the scheduler compares only 100 candidates, from a random start{said}\n" in text

@@ -6,6 +6,7 @@ if the pod's workload had that priority.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import count
 from typing import Final
 
 from kschedx.base.record import Record, replace
@@ -23,6 +24,8 @@ from kschedx.model.cluster.ownership import (
     template_owner,
 )
 from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.pod_workload import top_workload
+from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.attempt import Attempt, PreemptionCandidate
@@ -32,6 +35,15 @@ _MAX_PRIORITIES: Final = 20
 """The number of priorities to try from the lowest upwards, besides the highest."""
 MAX_USER_PRIORITY: Final = 1_000_000_000
 """Maximum value of a user-defined PriorityClass. Higher values are reserved for the system."""
+_USUAL_PRIORITY: Final = 1000
+"""The value of a new PriorityClass in a cluster whose pods all have the default priority."""
+_ROUND_STEPS: Final[tuple[int, ...]] = tuple(
+    digit * 10**power for power in range(8, -1, -1) for digit in (5, 1)
+)
+"""The numbers of which a new priority may be a multiple, the roundest first."""
+_PRIORITY_SUFFIX: Final = "priority"
+_MAX_NAME_LENGTH: Final = 200
+"""How much of a workload's name goes into that of its class, which may have 253 characters."""
 
 
 def describe_class(name: str, value: int) -> str:
@@ -45,11 +57,15 @@ class Priority(Record):
     priority: int
     priority_class: str
     """An existing PriorityClass with this priority; empty if a new one has to be created."""
+    new_name: str = "higher-priority"
+    """The name for the PriorityClass that has to be created."""
+    least: int = 0
+    """For a new PriorityClass, the lowest value that would do as well."""
 
     @property
     def class_name(self) -> str:
         """The name of the existing PriorityClass, or the name for a new one."""
-        return self.priority_class or f"priority-{self.priority}"
+        return self.priority_class or self.new_name
 
     @property
     def class_words(self) -> str:
@@ -78,7 +94,7 @@ class PriorityReplay(Record):
     def attempt(self, higher: Priority) -> Attempt:
         """Replay the pod as if it had been created with the `higher` priority."""
         new_pod = recreated_pod(self.pod, self.cluster.snapshot)
-        cluster = higher.with_class(self.cluster)
+        cluster = self.cluster_with(higher)
         policy = cluster.snapshot.all(PriorityClass)[higher.class_name].preemption_policy
         raised_pod = new_pod.as_replacement().with_spec(
             priority=higher.priority,
@@ -86,11 +102,15 @@ class PriorityReplay(Record):
             preemption_policy=policy,
         )
         raised_pod = replace(raised_pod, metadata=new_pod.metadata)
-        # The other replicas get the priority too. Otherwise the pod could preempt them.
-        cluster = cluster.with_objects(
-            [replica.with_spec(priority=higher.priority) for replica in self._placed_replicas()]
-        )
         return self.scheduler.attempt(cluster.view(raised_pod), cluster)
+
+    def cluster_with(self, higher: Priority) -> ClusterView:
+        """Return the cluster with the class, and with the pod's running replicas at its priority.
+
+        Otherwise the pod, or the replacement of one of its victims, could preempt them.
+        """
+        replicas = [pod.with_spec(priority=higher.priority) for pod in self._placed_replicas()]
+        return higher.with_class(self.cluster).with_objects(replicas)
 
     def _placed_replicas(self) -> Iterator[Pod]:
         """Yield the other pods of the same direct owner, such as a ReplicaSet, that have a node."""
@@ -136,12 +156,12 @@ def chosen_preemption(attempt: Attempt) -> PreemptionCandidate | None:
     return preemption.candidates[preemption.best[0]] if preemption and preemption.best else None
 
 
-def priority_for(pod: Pod, least: int, snapshot: Snapshot) -> Priority:
+def priority_for(pod: Pod, least: int, snapshot: Snapshot, *, is_exact: bool = False) -> Priority:
     """Choose the PriorityClass that gives `pod` a priority of at least `least`.
 
     That is the lowest sufficient class that the pod's peers use (see `_classes_of_peers`), or else
     a new one. A class that only others use, or nobody, was made for a purpose that the objects do
-    not show.
+    not show. A new class gets a round value, or with `is_exact` the value `least`.
     """
     classes = snapshot.all(PriorityClass)
     peer_classes = [classes[name] for name in _classes_of_peers(pod, snapshot) if name in classes]
@@ -152,13 +172,60 @@ def priority_for(pod: Pod, least: int, snapshot: Snapshot) -> Priority:
         lowest = min(sufficient_classes, key=lambda item: (item.value, item.name))
         return Priority(lowest.value, lowest.name)
 
-    # An earlier fix may have created a class of that name, and `kubectl create` would then fail.
-    new = Priority(least, priority_class="")
-    while (namesake := classes.get(new.class_name)) is not None:
-        if namesake.value == new.priority and _is_usable_for_preemption(namesake):
-            return Priority(namesake.value, namesake.name)
-        new = Priority(new.priority + 1, priority_class="")
-    return new
+    # An earlier fix may have created the workload's class already.
+    workload = top_workload(pod, snapshot)
+    own = classes.get(next(_class_names(workload, _PRIORITY_SUFFIX)))
+    if own and own.value >= least and _is_usable_for_preemption(own):
+        # If pods use it, it belongs to a workload of the same name in another namespace.
+        used = {other.spec.priority_class_name for other in snapshot.all(Pod).values()}
+        if own.name not in used:
+            return Priority(own.value, own.name)
+
+    # A pod that only lacks the right to preempt keeps its priority.
+    value = least if is_exact or least == pod.priority else _round_value(least, snapshot)
+    return Priority(value, "", new_class_name(workload, snapshot), least)
+
+
+def priority_of_value(pod: Pod, value: int, snapshot: Snapshot) -> Priority:
+    """Return an existing PriorityClass with which `pod` preempts at this value, or a new one."""
+    for name, item in sorted(snapshot.all(PriorityClass).items()):
+        if item.value == value and item.preemption_policy != PREEMPT_NEVER:
+            return Priority(value, name)
+    return Priority(value, "", new_class_name(top_workload(pod, snapshot), snapshot), value)
+
+
+def new_class_name(workload: ObjectName, snapshot: Snapshot, suffix: str = _PRIORITY_SUFFIX) -> str:
+    """Return a free name for a PriorityClass of the workload, such as "web-priority"."""
+    classes = snapshot.all(PriorityClass)
+    return next(name for name in _class_names(workload, suffix) if name not in classes)
+
+
+def _class_names(workload: ObjectName, suffix: str) -> Iterator[str]:
+    """Yield ever more names for a PriorityClass of the workload, the best first."""
+    name = f"{workload.name[:_MAX_NAME_LENGTH].rstrip('.-')}-{suffix}"
+    if name.startswith("system-"):  # The API server reserves this prefix.
+        name = f"for-{name}"
+    yield name
+    yield from (f"{name}-{number}" for number in count(2))
+
+
+def _round_value(least: int, snapshot: Snapshot) -> int:
+    """Return a round priority of at least `least` that outranks nothing more than `least` does.
+
+    It is near the middle of the gap to the next priority in use, so that later classes fit on both
+    sides of it.
+    """
+    below = least - 1
+    in_use = {item.value for item in snapshot.all(PriorityClass).values()}
+    in_use.update(pod.priority for pod in snapshot.all(Pod).values())
+    # If the next priority is far away, one order of magnitude is room enough.
+    far_enough = min(max(10 * below, 2 * _USUAL_PRIORITY), MAX_USER_PRIORITY + 1)
+    above = min(value for value in (*in_use, far_enough) if value > below)
+    for step in _ROUND_STEPS:
+        value = (below + above + step - 1) // (2 * step) * step  # the multiple nearest the middle
+        if below < value < above:
+            return value
+    return least
 
 
 def _is_usable_for_preemption(item: PriorityClass) -> bool:

@@ -191,7 +191,10 @@ def priority_row(
         # The victims' fate is left open, because a rollout may not replace an old pod.
         return _preemption_row(eviction)
     raised_pod = evidence.cluster.view(evidence.pod.with_spec(priority=higher.priority))
-    worst = fate_of_victims(raised_pod, chosen, evidence.cluster, control_plane)
+    replay = PriorityReplay(
+        evidence.pod, evidence.cluster, control_plane.scheduler_for(evidence.pod)
+    )
+    worst = fate_of_victims(raised_pod, chosen, replay.cluster_with(higher), control_plane)
     if worst.fate is Fate.UNKNOWN:
         return _preemption_row(eviction)
 

@@ -13,6 +13,7 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import Fixes
 from kschedx.diagnosis.rows.effects import HEADINGS, EffectTable
 from kschedx.diagnosis.rows.row import Label, Row, Usage
+from kschedx.diagnosis.rows.victim_table import VICTIM_HEADINGS, VictimTable
 from kschedx.output.render.html.markup import Markup, concatenate, tag
 from kschedx.output.reports.cards.card import Card, CardEntry, NextQuestion, TimelineEvent, WhatToDo
 
@@ -37,6 +38,7 @@ def render_card(card: Card, *, level: int = 1, excerpt: str = "", source: str = 
         "article",
         tag(f"h{level}", card.verdict, class_=f"verdict {card.tone}"),
         excerpt,
+        _victims(card.victims),
         render_rows(card.rows),
         _table(card.table),
         # Entries with a heading are a side matter, and follow the fixes instead.
@@ -124,6 +126,24 @@ def _table(table: EffectTable) -> Markup:
     summary = tag("p", " ".join(table.rest), class_=_SHORT_CLASS) if table.rest else ""
     element = tag("table", tag("thead", head), tag("tbody", *rows))
     return tag("div", element, summary, class_=_classes("effects wide", is_detail=table.is_detail))
+
+
+def _victims(table: VictimTable) -> Markup:
+    """Render the table of evicted pods, and of what becomes of each."""
+    if not table.pods:
+        return Markup()
+    head = tag("tr", *(tag("th", text.capitalize(), scope="col") for text in VICTIM_HEADINGS))
+    rows = []
+    for line in table.pods:
+        classes = _classes("waits" if line.is_serious else "", is_detail=line.is_detail)
+        rows.append(tag("tr", *(tag("td", text) for text in line.cells), class_=classes))
+    return tag(
+        "div",
+        tag("table", tag("thead", head), tag("tbody", *rows)),
+        tag("p", table.rest, class_=_SHORT_CLASS) if table.rest else "",
+        tag("p", table.chance) if table.chance else "",
+        class_="effects wide",
+    )
 
 
 def _entries(entries: Sequence[CardEntry], more: str) -> Markup:

@@ -45,23 +45,19 @@ _PROOF_BY_TOPIC: Final = {
 def preemption_statements(report: PreemptReport) -> Iterator[BriefStatement]:
     """Yield the statements for the card, for the candidate nodes, and for how one is chosen."""
     card = preempt_card(report)
-    victims_proof = _victims_proof(report)
-    outcome = report.outcome_of_evictions
-    has_victims = bool(outcome.evictions if outcome else report.victims)
+    yield from _victim_statements(report)
+    has_victims = bool(report.victim_table.pods)
     for row in visible_rows(card.rows):
         if row.label is Label.PREEMPTION and has_victims:
-            yield row_statement("victim", row, victims_proof)
+            yield row_statement("victim", row, _victims_proof(report))
         else:
             yield row_statement("story", row, "/story")
     yield from outlook_statements("story", card, "/outlook")
     yield from fix_statements(card.what_to_do, "/fixes")
 
-    # The diagnosis and the victims must be stated even if no visible row has them.
+    # The diagnosis must be stated even if no visible row has it.
     if report.diagnosis:
         yield as_fallback(BriefStatement("story", report.diagnosis, "/story"))
-    for row in card.rows:
-        if row.label is Label.PREEMPTION and has_victims:
-            yield as_fallback(row_statement("victim", row, victims_proof))
 
     # For a job that waits for Kueue, the victims are whole workloads.
     for index, (priority, name, queue) in enumerate(report.evicted_workloads):
@@ -73,6 +69,20 @@ def preemption_statements(report: PreemptReport) -> Iterator[BriefStatement]:
         yield BriefStatement("candidate", text, f"/candidates/{index}")
     for topic, text in (*report.dry_run_paragraphs(), *report.consequence_paragraphs()):
         yield BriefStatement(topic.code, text, _PROOF_BY_TOPIC.get(topic, ""))
+
+
+def _victim_statements(report: PreemptReport) -> Iterator[BriefStatement]:
+    """Yield the table of victims, with one statement for each of its lines."""
+    table = report.victim_table
+    for index, line in enumerate(table.pods):
+        if not line.is_detail:
+            pod, priority, node, then = line.cells
+            text = f"evicts {pod} (priority {priority}, node {node}). Then: {then}"
+            yield BriefStatement("victim", text, f"/victimTable/pods/{index}")
+    if table.rest:
+        yield BriefStatement("victim", table.rest, "/victimTable/pods")
+    if table.chance:
+        yield BriefStatement("victim", table.chance, "/victimTable/chance")
 
 
 def _victims_proof(report: PreemptReport) -> str:

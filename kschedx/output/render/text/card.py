@@ -18,11 +18,12 @@ from kschedx.advice.fix import Fix
 from kschedx.base.record import replace
 from kschedx.diagnosis.rows.effects import HEADINGS, EffectLine, EffectTable
 from kschedx.diagnosis.rows.row import Label, Row, Usage
+from kschedx.diagnosis.rows.victim_table import VICTIM_HEADINGS, VictimTable
 from kschedx.model.cluster.command_line import (
     CommandLine,
 )
 from kschedx.model.cluster.printed_commands import with_source_options
-from kschedx.output.render.text.page import PIPE_WIDTH, Page, Style
+from kschedx.output.render.text.page import PIPE_WIDTH, Page, Style, wrap
 from kschedx.output.reports.cards.card import Card, CardEntry, NextQuestion, TimelineEvent, WhatToDo
 from kschedx.output.reports.settled import Settled
 
@@ -35,6 +36,8 @@ _MAX_LINES_WITH_DIFF: Final = 44
 _SHORTENED_FIX_LABELS: Final = (Label.RESULT, Label.LASTS, Label.HARM, Label.UNSURE)
 """The labels of the rows that a shortened fix always keeps."""
 _BAR_WIDTH: Final = 20
+_MIN_WRAPPED_WIDTH: Final = 16
+"""The narrowest that the last column of a table may be if its text has to wrap."""
 _DIFF_STYLES: Final = {"+": "added", "-": "removed"}
 _LABEL_STYLES: Final = {Label.HARM: "waits", Label.UNSURE: "waits"}
 """The labels that are highlighted. "waits" is the style of warnings."""
@@ -67,9 +70,8 @@ def render_beginning(card: Card, settled: Settled, style: Style) -> str:
     outlook = card.outlook if settled >= Settled.OUTLOOK else ""
     table = card.table if settled >= Settled.ROWS else EffectTable()
     page = Page(style)
-    write_card(
-        page, Card(verdict=card.verdict, tone=card.tone, rows=rows, table=table, outlook=outlook)
-    )
+    beginning = Card(verdict=card.verdict, tone=card.tone, victims=card.victims)
+    write_card(page, replace(beginning, rows=rows, table=table, outlook=outlook))
     return page.text()
 
 
@@ -112,6 +114,7 @@ def write_card(page: Page, card: Card) -> None:
 
 def write_below_verdict(page: Page, card: Card) -> None:
     """Write all that stands between the verdict of a card and its footer."""
+    _write_victims(page, card.victims)
     if rows := _visible_rows(card.rows, page):
         page.blank_line()
         write_card_rows(page, rows, indent=2)
@@ -214,6 +217,32 @@ def _write_table_line(page: Page, line: EffectLine, widths: Sequence[int]) -> No
     else:
         page.write_parts((text.rstrip(), style), indent=2)
         page.prose(line.note, indent=4)
+
+
+def _write_victims(page: Page, table: VictimTable) -> None:
+    """Write the table of evicted pods. If it is too wide, the last column goes below each pod."""
+    lines = [line for line in table.pods if page.style.details or not line.is_detail]
+    if not lines:
+        return
+    rows = [VICTIM_HEADINGS, *([*map(page.shorten_node_names, line.cells)] for line in lines)]
+    *widths, last_width = (max(map(len, column)) for column in zip(*rows, strict=True))
+    # The indent and each gap between two columns take 2 characters.
+    last_column = sum(widths) + 2 * len(VICTIM_HEADINGS)
+    has_room = last_column + min(last_width, _MIN_WRAPPED_WIDTH) <= page.style.width
+    styles = ["quiet", *("waits" if line.is_serious else "" for line in lines)]
+    page.blank_line()
+    for (*cells, then), style in zip(rows, styles, strict=True):
+        text = _join_cells(cells, widths)
+        if has_room:
+            for part in wrap(then, page.style.width - last_column):
+                page.write_parts((f"{text}  {part}", style), indent=2)
+                text = " " * len(text)
+        else:
+            page.prose("  ".join(cells), indent=2, style=style)
+            page.prose(then, indent=4, style=style)
+    if not page.style.details:
+        page.prose(table.rest, indent=2)
+    page.prose(table.chance, indent=2)
 
 
 def _join_cells(cells: Sequence[str], widths: Sequence[int]) -> str:

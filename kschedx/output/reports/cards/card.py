@@ -14,6 +14,7 @@ from kschedx.base.record import Record, replace
 from kschedx.base.words import as_sentence, inflect, join_all
 from kschedx.diagnosis.rows.effects import EffectTable
 from kschedx.diagnosis.rows.row import Row
+from kschedx.diagnosis.rows.victim_table import VictimTable
 
 
 class Tone(enum.StrEnum):
@@ -127,6 +128,8 @@ class Card(Record, kw_only=True):
     verdict: str
     """One or two sentences that name the workload and the deepest cause."""
     tone: Tone = Tone.WRONG
+    victims: VictimTable = VictimTable()
+    """The table of the pods that a preemption evicts."""
     rows: tuple[Row, ...] = ()
     table: EffectTable = EffectTable()
     """The table of what a change does to the Ready pods of each workload."""

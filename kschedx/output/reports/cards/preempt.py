@@ -8,7 +8,9 @@ is to compute what the real one would decide.
 from collections.abc import Iterator
 
 from kschedx.advice.edits.priority import RaisePriority
-from kschedx.base.words import MAX_NAMES_LISTED, join_all
+from kschedx.advice.fix import Fix
+from kschedx.base.record import replace
+from kschedx.base.words import MAX_NAMES_LISTED, inflect, join_all
 from kschedx.diagnosis.rows.row import Label, Row, in_label_order
 from kschedx.output.reports.cards.card import Card, Tone, WhatToDo
 from kschedx.output.reports.preempt import PreemptReport
@@ -16,27 +18,30 @@ from kschedx.output.reports.preempt import PreemptReport
 
 def preempt_card(report: PreemptReport) -> Card:
     """Return the card on whether preemption helps, and whom it evicts."""
-    to_do = WhatToDo(report.fixes, is_needed=not report.solved) if report.fixes else None
-    priority_rows = report.priority_rows
-    if to_do and _offers_higher_priority(to_do):
-        # The fix that raises the priority names the same victims in its own rows.
-        priority_rows = tuple(row.as_detail() for row in priority_rows)
+    to_do = None
+    if report.fixes:
+        items = tuple(_referring_to_table(fix, report) for fix in report.fixes.items)
+        to_do = WhatToDo(replace(report.fixes, items=items), is_needed=not report.solved)
     return Card(
         verdict=report.message,
         tone=_tone(report),
-        rows=in_label_order((*priority_rows, *report.rows, *_kueue_victim_rows(report))),
+        victims=report.victim_table,
+        rows=in_label_order((*report.rows, *_kueue_victim_rows(report))),
         outlook=" ".join(report.outlook),
         what_to_do=to_do,
         basis=(_describe_replay(report), *report.limits),
     )
 
 
-def _offers_higher_priority(to_do: WhatToDo) -> bool:
-    """Return whether the short answer has a fix that raises the priority, with its outcome."""
-    return any(
-        fix.outcome is not None and isinstance(fix.edits[0], RaisePriority)
-        for _, fix in to_do.shown_fixes(details=False)
-    )
+def _referring_to_table(fix: Fix, report: PreemptReport) -> Fix:
+    """Return the fix with one row in place of those that repeat the whole table of victims."""
+    repeated = set(report.rows_in_table)
+    if not (repeated and isinstance(fix.edits[0], RaisePriority) and repeated <= set(fix.notes)):
+        return fix
+    pods = inflect(len(report.victim_table.pods), "pod", "pods")
+    reference = Row(Label.HARM, f"evicts the {pods} in the table above", is_replayed=True)
+    rows = (reference if row in repeated else row for row in fix.notes)
+    return replace(fix, notes=tuple(dict.fromkeys(rows)))
 
 
 def _kueue_victim_rows(report: PreemptReport) -> Iterator[Row]:
@@ -49,7 +54,9 @@ def _kueue_victim_rows(report: PreemptReport) -> Iterator[Row]:
 def _tone(report: PreemptReport) -> Tone:
     """Return how good or bad the verdict is, which gives its colour."""
     if not report.has_pending_pod:
-        return Tone.NEUTRAL
+        return Tone.WAITS if report.left_short else Tone.NEUTRAL
+    if report.may_lack_blocking_pods:
+        return Tone.WAITS
     if report.solved:  # the evictions may still leave other workloads short of pods
         return Tone.WAITS if report.left_short else Tone.RIGHT
     is_undecided = report.not_checked or report.undecided_by or report.nomination_under_way
@@ -58,7 +65,7 @@ def _tone(report: PreemptReport) -> Tone:
 
 def _describe_replay(report: PreemptReport) -> str:
     """Return the sentence that names the scheduler or the version of Kueue that was replayed."""
-    if not report.has_pending_pod:
+    if not report.has_pending_pod and report.outcome is None:
         return "Nothing was replayed."
     if (admission := report.admission) is None:
         return f"Replayed with {report.scheduler_name}."
