@@ -54,6 +54,14 @@ class RefusedWriteError(RefusedError):
         self.write = write
 
 
+class RefusedPodError(RefusedError):
+    """Error for a valid pod that admission refuses. Its write stays among the request's."""
+
+    def __init__(self, write: Write, problem: str) -> None:
+        super().__init__(problem)
+        self.write = write
+
+
 class Request(Record):
     """The objects, writes and failures of one command. The command appends to the lists."""
 

@@ -16,7 +16,7 @@ from kschedx.base.record import Record, field, replace
 from kschedx.base.words import noun_and_names
 from kschedx.changes.deploy.device_claims import doubts_about_device_claim
 from kschedx.changes.deploy.reloads import changes_data, reload_note, workloads_reloaded_by
-from kschedx.changes.deploy.request import DeletedOwner, Request
+from kschedx.changes.deploy.request import DeletedOwner, RefusedPodError, Request
 from kschedx.model.api.core import Namespace, Service, ServiceAccount
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.meta import Object, ObjectMeta
@@ -49,7 +49,6 @@ from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.events import workloads_lacking_pods
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.model.snapshot.snapshot import ConfigContents, Snapshot, key_of
-from kschedx.replay.apiserver.errors import RefusedError
 from kschedx.replay.apiserver.write import Write
 from kschedx.replay.simulate.change import Apply, DeleteWorkload, MarkNew, PutNode, RemoveNode
 from kschedx.replay.simulate.controllers.kinds import controller_of
@@ -115,7 +114,7 @@ class SimulationWriter(Record):
         return self.simulation.world
 
     def write(self, write: Write) -> None:
-        """Make one change. Raises RefusedError for a pod that admission refuses."""
+        """Make one change. Raises RefusedPodError for a pod that admission refuses."""
         item = write.item
         self.request.doubts.extend(doubts_about_device_claim(write, self._world))
         if isinstance(item, Workload):
@@ -317,8 +316,8 @@ class SimulationWriter(Record):
         if write.old is None:
             pod = world.admission.admit_pod(pod)
             if refusal := world.admission.refusal(world.views.of(pod), None):
-                self.request.writes[:] = [each for each in self.request.writes if each is not write]
-                raise RefusedError(f"the API server refuses Pod {pod.key}: {refusal.message}")
+                problem = f"the API server refuses Pod {pod.key}: {refusal.message}"
+                raise RefusedPodError(write, problem)
             # A pod with a nodeName bypasses the scheduler. The None says that it has no owner.
             if pod.spec.node_name or not world.create(pod, None):
                 self.request.add_doubt(f"the creation of pod {pod.key} is not simulated")

@@ -213,3 +213,16 @@ def test_a_query_for_a_kind_that_was_not_read_ends_the_script():
 
     assert (code, out) == (2, "")
     assert "not all read" in err
+
+
+def test_a_pod_that_admission_refuses_is_not_said_to_be_created():
+    said = tried(
+        "kubectl label ns prod pod-security.kubernetes.io/enforce=restricted\n"
+        "kubectl apply -f - <<EOF\n"
+        "{apiVersion: v1, kind: Pod, metadata: {name: x},\n"
+        " spec: {containers: [{name: a, image: a}]}}\n"
+        "EOF"
+    )
+
+    assert "refuses Pod prod/x" in " ".join(said.out.split())
+    assert "still creates" not in said.out

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
-from kschedx.changes.deploy.request import RefusedWriteError
+from kschedx.changes.deploy.request import RefusedPodError, RefusedWriteError
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION
@@ -66,12 +66,16 @@ def _refused_commands(change: ChangeResult) -> Iterator[Risk]:
     for command in change.commands:
         end = command.end
         line = command.line
+        refused_pods = {
+            error.write.name for error in end.request.refusals if isinstance(error, RefusedPodError)
+        }
+        accepted_writes = [write for write in end.writes if write.name not in refused_pods]
         for error in end.request.refusals:
             hint_rows = (Row(Label.NOTE, error.hint),) if error.hint else ()
             rows = (*_location_rows(error, end.request.refused_writes), *hint_rows)
             # A later part of the command, such as Helm's rollback, may undo the accepted writes.
             if command.is_last_write:
-                rows = (*rows, *_still_changed_rows(end.writes))
+                rows = (*rows, *_still_changed_rows(accepted_writes))
             clause = f"{end.command.name} would fail"
             risk = Risk(RiskCode.REFUSED, None, clause, error.message, rows=rows, line=line)
             writes = (
