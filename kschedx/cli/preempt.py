@@ -8,7 +8,6 @@ from typing import Annotated
 import typer
 
 from kschedx.base.errors import EXIT_FINDING, UsageError
-from kschedx.base.record import replace
 from kschedx.cli.answer_writer import AnswerWriter
 from kschedx.cli.command_line import repeatable_arguments
 from kschedx.cli.completion import complete_pod
@@ -86,6 +85,7 @@ def preempt(
     # These imports are slow, and --help and usage errors do not need them.
     from kschedx.answers.preempt import PreemptQuestion
     from kschedx.answers.preempt import preempt as build_report
+    from kschedx.base.record import replace
     from kschedx.output.render.text.preempt import render_preempt
     from kschedx.output.reports.cards.preempt import preempt_card
 

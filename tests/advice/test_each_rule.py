@@ -28,6 +28,7 @@ from tests import builders
 from tests.advice.cards import of_cell, of_release, why
 from tests.advice.objects import namespaced, quota
 from tests.advice.order_cases import option
+from tests.advice.test_same_fixes import after_deadlock
 from tests.cases.clusters import cluster_file
 from tests.changes.detection.changes import CHANGES
 from tests.questions import FIXTURES, QUESTIONS, ask, shared_reading
@@ -116,6 +117,15 @@ def full_cluster_of_51_nodes():
     why([*map(node, names), *deployment("db", "3", *names), *deployment("web", "1100m", "")])
 
 
+def place_taken_by_a_job_with_a_class():
+    batch = {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "value": 10}
+    items = [*after_deadlock(), batch | {"metadata": {"name": "batch"}}]
+    for item in items:
+        if item["kind"] == "Pod" and item["metadata"]["namespace"] == "batch":
+            item["spec"] |= {"priority": 10, "priorityClassName": "batch"}
+    why(items, "sts/db")
+
+
 class Racy(FixContext):
     """The context of a fix that fails in another order of events."""
 
@@ -157,7 +167,7 @@ CASES = {
         "raise-priority",
     ),
     "priority-moves-outage": Case(recorded("cases/a03-each-node-another-cause"), "raise-priority"),
-    "priority-outbids": Case(recorded("reports/preempted-by-urgent-job"), "raise-priority"),
+    "priority-outbids": Case(place_taken_by_a_job_with_a_class, "raise-priority"),
     "reserved-nodes": Case(recorded("reports/node-cordoned-for-scale-down"), "label-node"),
     "request-can-be-met": Case(recorded("cases/r16-request-of-the-whole-pod"), "lower-pod-request"),
     "rule-can-be-met": Case(

@@ -71,7 +71,7 @@ CASES: dict[str, tuple[Sequence[Object], list[str]]] = {
         [
             "lower container main's cpu request from 2 to 1500m -> a",
             "add one node like a (4 cpu, 8Gi) -> new-like-a",
-            "use a new PriorityClass of value 10 -> a",
+            "use a new PriorityClass of value 1000 -> a",
         ],
     ),
     "more changes that lower the request further are no other way": (
@@ -96,7 +96,7 @@ CASES: dict[str, tuple[Sequence[Object], list[str]]] = {
         ),
         [
             "add one node like a (2 cpu, 8Gi) -> new-like-a",
-            "use a new PriorityClass of value 2 -> a",
+            "use a new PriorityClass of value 3 -> a",
         ],
     ),
     "a class whose pods evict nobody is no help": (
@@ -109,7 +109,7 @@ CASES: dict[str, tuple[Sequence[Object], list[str]]] = {
         [
             "lower container main's cpu request from 2 to 1500m -> a",
             "add one node like a (4 cpu, 8Gi) -> new-like-a",
-            "use a new PriorityClass of value 10 -> a",
+            "use a new PriorityClass of value 30 -> a",
         ],
     ),
     "no node can have an invalid label": (
@@ -145,7 +145,7 @@ CASES: dict[str, tuple[Sequence[Object], list[str]]] = {
             "move default/other from a to b -> a",
             "lower container main's cpu request from 4 to 1 -> a",
             "tolerate dedicated=db:NoSchedule -> b",
-            "use a new PriorityClass of value 1 -> a",
+            "use a new PriorityClass of value 1000 -> a",
             (
                 "don't remove taint dedicated=db:NoSchedule from b: "
                 "every pod could then use a node that is reserved"

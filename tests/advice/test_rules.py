@@ -62,7 +62,7 @@ GROWN = blaming(ChangeCode.SCALED_UP, TAKER, replicas=1)
 SURGE = replace(PLAIN, waits_for_old_pods=True)
 
 POOL = option(Kind.GROW_POOL)
-PRIORITY = Fix((RaisePriority(11, ""),))
+PRIORITY = Fix((RaisePriority(50, "", least=11),))
 RESTORE = Fix((RestoreValue("label", "new", "old"),), stated_kind=Kind.ROLLBACK)
 SCALE_BACK = Fix((ScaleBack("Job", "default/etl", 1, ()),))
 STRATEGY = Fix((SetStrategy("default/web", 0, 1),))

@@ -173,7 +173,7 @@ def test_manifest_gets_the_same_fixes_from_check_and_try(tmp_path, spec, contain
 PEER = deployment("cache", "100m", "n2", priority=CLASS["value"], priorityClassName="high")
 
 
-@pytest.mark.parametrize(("peers", "name"), [(PEER, "high"), ([], "priority-1")])
+@pytest.mark.parametrize(("peers", "name"), [(PEER, "high"), ([], "db-priority")])
 def test_why_and_preempt_propose_the_same_class(tmp_path, peers, name):
     items = [*after_deadlock(), *peers]
 

@@ -9,7 +9,7 @@ import pytest
 from kschedx.model.snapshot.snapshot import LACKS_PODS
 from tests.form import form_faults
 from tests.questions import ask
-from tests.replay.simulate.clusters import budget, deployment, node
+from tests.replay.simulate.clusters import budget, deployment, node, pod
 from tests.replay.simulate.drains import answer
 from tests.screens import Screen
 
@@ -23,7 +23,7 @@ def test_job_that_loses_a_run_is_a_cost_and_the_priority_leads():
     assert form_faults(screen) == []
     card = Screen.of(screen)
     assert card.verdict == (
-        "Only with a higher priority: with a new PriorityClass of value 500, Job etl/backfill "
+        "Not at its priority of 100, but with a new PriorityClass of value 500: Job etl/backfill "
         "gets a node, and 1 pod is evicted."
     )
     assert [*card.victims.values()] == ["100 ip-10-0-15-24 stays Pending; loses 5h of work"]
@@ -283,9 +283,19 @@ def test_priority_leads_if_its_victim_gets_another_node():
 
     screen = answer(items, "preempt deploy/web").screen
 
-    assert screen.verdict.startswith("Only with a higher priority: ")
+    assert screen.verdict.startswith("Not at its priority of 0, but with a new ")
     assert [*screen.victims.values()] == ["0 a moves to b; its only pod"]
     assert screen.fixes[0].action.startswith("Raise the priority")
+
+
+def test_victims_are_not_certain_if_a_job_replaces_one_while_others_still_preempt():
+    items = [node("a"), node("b"), node("c", cpu="2"), deployment("old", "4", "b")]
+    items += [pod("run", "2", on="a", owner=("Job", "run")), deployment("web", "3", "", "")]
+
+    table = answer(items, "preempt deploy/web").report["victimTable"]
+
+    assert [(line["aftermath"], line["newNode"]) for line in table["pods"]][-1] == ("moves", "")
+    assert "Any pod of lower priority may be hit" in table["chance"]
 
 
 URGENT_JOB = ("-f", str(FIXTURES / "reports" / "preempted-by-urgent-job.yaml"))

@@ -483,6 +483,9 @@ class AddNode(Edit):
             if had_node_in_zone_of_volume(self, wording):
                 note = "the pool has no node there now, but the pod's volume was made on one"
             yield Row(Label.NOTE, note)
+        elif added.zone and len(self.zone_counts) > 1 and had_node_in_zone_of_volume(self, wording):
+            note = f"the pod's volume is in zone {added.zone}, but the command grows all zones"
+            yield Row(Label.NOTE, note)
         if self.larger_resources and (instance_type := dict(self.labels).get(INSTANCE_TYPE)):
             yield Row(Label.UNSURE, f"a node of type {instance_type} may have less than that")
         if self.count_at_once:

@@ -16,6 +16,7 @@ from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.diagnosis.rows.evictions import work_seconds
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.clock import format_roughly
+from kschedx.model.cluster.ownership import workload_kind
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.unknown_fields import PRIORITY
@@ -106,10 +107,16 @@ def victim_table(outcome: Outcome, cluster: ClusterView) -> VictimTable:
     # The sentence on the rest takes a line too, so it never stands for a single pod.
     shown_count = len(victims) if len(victims) <= _MAX_LINES else _MAX_LINES - 1
     has_priorities = PRIORITY not in cluster.snapshot.unknown_fields_in(Pod)
+    # The Job controller waits 10 seconds or more before it replaces a pod, which is not simulated.
+    # Other pods may be placed in that time.
+    has_late_pod = any(map(_is_replaced_late, victims))
+    # In a large cluster, too few orders of events are simulated to be sure of the node.
+    knows_nodes = len(cluster.nodes) <= MAX_NODES_FOR_SAMPLING
+    if has_late_pod and (len(victims) > 1 or outcome.waiting > 1):
+        knows_nodes = False
     lines = []
     for position, victim in enumerate(victims):
-        # In a large cluster, too few orders of events are simulated to be sure of the node.
-        new_node = victim.new_node if len(cluster.nodes) <= MAX_NODES_FOR_SAMPLING else ""
+        new_node = victim.new_node if knows_nodes else ""
         words = _WORDS[victim.aftermath]
         if new_node and new_node != victim.node:
             words = f"moves to {new_node}"
@@ -125,7 +132,15 @@ def victim_table(outcome: Outcome, cluster: ClusterView) -> VictimTable:
             is_detail=position >= shown_count,
         )
         lines.append(line)
-    return VictimTable(tuple(lines), _describe_chance(outcome, victims) if lines else "")
+    may_hit_any = outcome.harm.may_hit_any or (has_late_pod and outcome.waiting > 1)
+    chance = _describe_chance(outcome, victims, may_hit_any=may_hit_any) if lines else ""
+    return VictimTable(tuple(lines), chance)
+
+
+def _is_replaced_late(victim: PreemptedPod) -> bool:
+    """Return whether the victim is a pod of a Job, and its replacement gets a node."""
+    is_job = workload_kind(victim.workload.kind).runs_to_completion
+    return is_job and victim.aftermath is Aftermath.MOVES
 
 
 def _remarks(victim: PreemptedPod, pod_count: int, cluster: ClusterView) -> Iterator[str]:
@@ -137,18 +152,20 @@ def _remarks(victim: PreemptedPod, pod_count: int, cluster: ClusterView) -> Iter
         yield "its only pod"
 
 
-def _describe_chance(outcome: Outcome, victims: Sequence[PreemptedPod]) -> str:
+def _describe_chance(
+    outcome: Outcome, victims: Sequence[PreemptedPod], *, may_hit_any: bool
+) -> str:
     """Return the sentence on who else may be hit; empty if the victims are certain."""
     harm = outcome.harm
     other_pods = outcome.possible_victims.difference(victim.key for victim in victims)
-    if not (other_pods or outcome.evicted_instead or harm.may_hit_any or harm.fewest < harm.most):
+    if not (other_pods or outcome.evicted_instead or may_hit_any or harm.fewest < harm.most):
         return ""
     opening = f"Chance picks the {inflect(harm.most, 'victim', 'victims')}, and this is one run."
     # The workloads that may end up short come first, as the list may be cut.
     short = {loss.workload for loss in harm.losses if loss.most_pending}
     others = sorted(outcome.evicted_instead, key=lambda name: (name not in short, name))
     names = [name.key for name in others if name != outcome.workload]
-    if harm.may_hit_any:
+    if may_hit_any:
         such_as = f", such as those of {join_few_names(names, 'or')}" if names else ""
         return f"{opening} Any pod of lower priority may be hit{such_as}."
     if names:

@@ -375,10 +375,12 @@ class PreemptReport(PodReport, kw_only=True):
         cannot_evict = f"No: {self._subject} cannot evict anything {priority}."
         if (higher := self.higher_priority) is None:
             return f"{cannot_evict} {as_sentence_keeping_names(self._describe_obstacle())}"
-        result = f"{higher.priority_text}, {self._describe_result()}"
+        result = self._describe_result()
         if self.is_class_assumed or self._answer == "No":
-            return f"{cannot_evict} With {result}"
-        return f"Only with a higher priority: with {result}"
+            return f"{cannot_evict} With {higher.priority_text}, {result}"
+        return (
+            f"Not at its priority of {self.pod.priority}, but with {higher.priority_text}: {result}"
+        )
 
     @property
     def _assumed_class(self) -> str:

@@ -455,4 +455,4 @@ def test_higher_class_does_not_count_pods_of_the_same_workload_as_victims(run):
 
     report = json.loads(run([*NODES, *classes, *workloads], "preempt", "deploy/big", "-o", "json"))
 
-    assert report["higherPriority"]["priority"] == 6
+    assert report["higherPriority"]["priority"] == 7

@@ -49,6 +49,18 @@ def node_of(pod: Raw) -> str:
     return pod["spec"].get("nodeName", "")
 
 
+class KillingMachines(Machines):
+    """Kubelets under which a deleted pod fails. A Job would not replace one that succeeds."""
+
+    def _stop(self, pod: Raw) -> bool:
+        if "deletionTimestamp" in pod["metadata"] and pod["status"].get("phase") == "Running":
+            metadata = pod["metadata"]
+            path = f"{PATHS['Pod'].format(metadata['namespace'])}/{metadata['name']}/status"
+            self.api.call("PATCH", path, {"status": {"phase": "Failed"}}, STATUS)
+            pod["status"]["phase"] = "Failed"
+        return super()._stop(pod)
+
+
 class Case:
     """One cluster, in a namespace and on nodes of its own."""
 
@@ -196,7 +208,8 @@ def differences(table: Raw, before: list[Raw], after: list[Raw]) -> Iterator[str
         lacking = aftermaths["stays-pending"] + aftermaths["gone"] + aftermaths["fails-job"]
         named_nodes = Counter(line["newNode"] for line in said if line["newNode"])
         is_true = (
-            aftermaths["moves"] <= nodes.total()
+            (not aftermaths["stays-pending"] or len(new) > nodes.total())
+            and aftermaths["moves"] <= nodes.total()
             and lacking <= lost_count - nodes.total()
             and named_nodes <= nodes
         )
@@ -240,7 +253,7 @@ def play_all(binaries: Path, seed: str, count: int, folder: Path | None = None) 
         tempfile.TemporaryDirectory() as scratch,
         ControlPlane(binaries, Path(scratch), controllers=True) as plane,
     ):
-        machines = Machines(Api(plane.server))
+        machines = KillingMachines(Api(plane.server))
         for name, value in CLASSES.items():
             machines.api.create(CLASS_PATH, {"metadata": {"name": name}, "value": value})
         while totals["played"] < count:
