@@ -176,7 +176,7 @@ def test_go_structs_are_not_quoted(message: str, quote: str) -> None:
 
 def test_a_planned_pod_is_not_recreated(tmp_path) -> None:
     requesting = pod(requests={"cpu": "5"})
-    container = {"name": "c", "image": "app", "resources": {"requests": {"cpu": "5"}}}
+    container = {"name": "c", "image": "app", "resources": {"requests": {"cpu": "8"}}}
     manifest = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "p"}}
     path = tmp_path / "pod.json"
     path.write_text(json.dumps(manifest | {"spec": {"containers": [container]}}))
