@@ -27,8 +27,7 @@ from kschedx.base.record import replace
 from tests import builders
 from tests.advice.cards import of_cell, of_release, why
 from tests.advice.objects import namespaced, quota
-from tests.advice.order_cases import option
-from tests.advice.test_same_fixes import after_deadlock
+from tests.advice.order_cases import after_deadlock, option
 from tests.cases.clusters import cluster_file
 from tests.changes.detection.changes import CHANGES
 from tests.questions import FIXTURES, QUESTIONS, ask, shared_reading
