@@ -22,7 +22,7 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.findings.findings import CheckOutcome, Finding
 from kschedx.model.api.release import Release
 from kschedx.model.repository.accounts import list_repository_parts
-from kschedx.model.repository.changed_files import unaccounted_files
+from kschedx.model.repository.changed_files import unaccounted_files, unrendered_templates
 from kschedx.model.repository.clusters import ClusterBuilds, clusters_of, variants_of_named_roots
 from kschedx.model.repository.deployment import DeployedParts
 from kschedx.model.repository.manifest_reader import ManifestReader
@@ -85,7 +85,9 @@ class RenderedRepository:
         )
         self.origins = FieldTracer(repository, self.renderer)
         self.patcher = Patcher(self.origins, self.renderer)
-        roots = repository.render(self.renderer, tree or repository.tree, on_progress)
+        roots = repository.render(
+            self.renderer, tree or repository.tree, on_progress, as_one=question.is_one_cluster
+        )
         self._all_roots = roots
         # One cluster cannot hold both `app` and `app/overlays/prod`. If the user has named `app`,
         # its overlays are skipped.
@@ -131,7 +133,10 @@ class RenderedRepository:
         if not question.is_one_cluster and (dependencies := unchanged_builds.relevant_objects()):
             manifests, base = self._reader.read_change(cluster, read(dependencies), dependencies)
         if is_last:
-            unread = unaccounted_files(repository, self._all_roots, self.renderer)
+            unread = (
+                *unaccounted_files(repository, self._all_roots, self.renderer),
+                *unrendered_templates(repository, self._all_roots, self.renderer),
+            )
             manifests = replace(manifests, unread=(*manifests.unread, *unread))
             manifests = _with_errors(manifests, broken_values)
         return replace(change, manifests=manifests, base=base, prune=prune, is_since_commit=True)

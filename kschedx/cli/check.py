@@ -63,6 +63,7 @@ _INPUT_SPECIFIC_OPTIONS: Final = (
     "--set",
     "--release",
     "--destination",
+    "--local-source",
     "--exclude",
 )
 """The options that are left out when the report suggests a check of other manifests.

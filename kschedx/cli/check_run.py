@@ -123,10 +123,11 @@ class CheckRun(Record, dict=True):
                 names = join_names(self._hidden_folders)
                 error.hint = printable(f"a hidden folder is read only if you name it: {names}")
             raise
-        # Tell the user which folders were passed over. With --base-ref, hidden folders need no such
-        # note, because each of their changed files is a finding.
-        hidden = self._hidden_folders if rendering.base_ref is None else []
-        if names := join_names(sorted({*self._skipped_dependency_folders, *hidden})):
+        # Tell the user which folders were passed over. With --base-ref, they need no such note,
+        # because each of their changed files is a finding.
+        has_base = rendering.base_ref is not None
+        folders = () if has_base else {*self._skipped_dependency_folders, *self._hidden_folders}
+        if names := join_names(sorted(folders)):
             note = printable(f"the files in {names} are checked only if named or included")
             report = replace(report, limits=(*report.limits, note), notes=(*report.notes, note))
         return replace(report, excluded=self.settings.exclusions.patterns), patch
@@ -262,6 +263,7 @@ class CheckRun(Record, dict=True):
             rendering.set or (),
             rendering.release or "",
             self.settings.exclusions,
+            (*self.settings.local_sources, *(rendering.local_source or ())),
         )
         question = RepositoryQuestion(
             Repository(self.paths, files, options),

@@ -389,6 +389,15 @@ class RenderingOptions(NamedTuple):
             "--release", metavar="NAME", help="The chart's release. Default: the chart's name."
         ),
     ] = None
+    local_source: Annotated[
+        list[str] | None,
+        _rendering_option(
+            "--local-source",
+            metavar="NAME|URL",
+            help="A source of Flux, or the URL of a repository, that stands for this checkout. "
+            "Repeatable.",
+        ),
+    ] = None
     destination: Annotated[
         str | None,
         _rendering_option(
@@ -400,8 +409,8 @@ class RenderingOptions(NamedTuple):
 
     @property
     def needs_repository(self) -> bool:
-        """Whether any option other than --download is set. Those only apply to a repository."""
-        return self._replace(download=False) != RenderingOptions()
+        """Whether an option is set that has no meaning for plain manifests."""
+        return self._replace(download=False, local_source=None) != RenderingOptions()
 
 
 class Display(NamedTuple):

@@ -18,7 +18,16 @@ from kschedx.findings.rules import RULE_BY_CODE
 from kschedx.model.snapshot.files.exclusions import Exclusions
 
 FILE: Final = ".kschedx.yaml"
-_FIELDS: Final = ("severity", "disable", "failOn", "accept", "baseline", "nodeLoss", "exclude")
+_FIELDS: Final = (
+    "severity",
+    "disable",
+    "failOn",
+    "accept",
+    "baseline",
+    "nodeLoss",
+    "exclude",
+    "localSources",
+)
 _HINT: Final = f"{FILE} holds check: with {', '.join(_FIELDS)}"
 
 
@@ -36,6 +45,8 @@ class CheckSettings(Record):
     """Whether to test that the workloads could lose any one node (--node-loss)."""
     exclusions: Exclusions = Exclusions()
     """The paths that are not checked."""
+    local_sources: tuple[str, ...] = ()
+    """The sources of Flux and the URLs that stand for the checkout (--local-source)."""
 
     def excluding(self, patterns: Sequence[str]) -> Self:
         """Return the settings with the paths of --exclude added. Raises UsageError."""
@@ -119,12 +130,19 @@ def settings_from(value: Any, name: str) -> CheckSettings:
         raise _invalid_settings(name, "check.baseline is not a path")
     if not isinstance(node_loss := check.get("nodeLoss", False), bool):
         raise _invalid_settings(name, "check.nodeLoss is neither true nor false")
-    paths = check.get("exclude", [])
-    if not isinstance(paths, list) or not all(path and isinstance(path, str) for path in paths):
-        raise _invalid_settings(name, "check.exclude is not a list of paths")
+    paths = _parse_texts(check, "exclude", "paths", name)
     # The paths are relative to the folder of the settings file.
     exclusions = Exclusions().with_patterns(paths, str(Path(name).parent))
-    return CheckSettings(severities, disabled, fail_on, baseline, node_loss, exclusions)
+    sources = _parse_texts(check, "localSources", "names or URLs", name)
+    return CheckSettings(severities, disabled, fail_on, baseline, node_loss, exclusions, sources)
+
+
+def _parse_texts(check: Mapping[str, Any], key: str, meaning: str, name: str) -> tuple[str, ...]:
+    """Return a setting that is a list of texts. Raises KschedxError if it is something else."""
+    texts = check.get(key, [])
+    if not isinstance(texts, list) or not all(text and isinstance(text, str) for text in texts):
+        raise _invalid_settings(name, f"check.{key} is not a list of {meaning}")
+    return tuple(texts)
 
 
 def _parse_fail_on(written: Any, name: str) -> Strictness:

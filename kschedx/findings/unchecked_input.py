@@ -14,6 +14,7 @@ from kschedx.changes.deploy.manifests.plan import MUST_BE_RENDERED, UncheckedInp
 from kschedx.changes.detection.new_pods.unknowns import ABOUT_CUSTOM_RESOURCE, not_checked_origin
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode, RiskTopic
+from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.findings.findings import Finding
 from kschedx.findings.rules import finding_of
 from kschedx.model.cluster.command_line import (
@@ -21,11 +22,15 @@ from kschedx.model.cluster.command_line import (
 )
 from kschedx.model.cluster.printed_commands import pipe_into_check_command
 from kschedx.model.cluster.references import ObjectName
+from kschedx.model.snapshot.files.manifest_builder import RENDER_IT_YOURSELF
 from kschedx.model.snapshot.snapshot import Source
 
 _CREATED_BY_OPERATOR: Final = "only an operator knows the pods of a custom resource"
 _REASON_BY_KIND: Final = {"ApplicationSet": "the Applications that it generates are not rendered"}
 """The reason to give instead of `_CREATED_BY_OPERATOR`, by the kind of the custom resource."""
+_CHECK_ITS_WORKLOADS: Final = "once it is deployed, check its pods with kschedx why"
+_REMEDY_BY_KIND: Final = {"ApplicationSet": RENDER_IT_YOURSELF}
+"""The remedy to give instead of `_CHECK_ITS_WORKLOADS`, by the kind of the custom resource."""
 _FIX_FOR_MISSING_PATH: Final = (
     "Restore that path, remove its entry, or leave this part out with --exclude"
 )
@@ -60,7 +65,8 @@ def unchecked_input(unchecked: UncheckedInput, judged: Collection[ObjectName]) -
     for skipped in unchecked.skipped:
         name = ObjectName(skipped.kind, skipped.namespace, skipped.name)
         doubt = Doubt.of(not_checked_origin(name, skipped.why, "skipped"), DoubtCode.NOT_READ)
-        yield _finding_on_input(doubt, skipped.source, skipped.arguments)
+        finding = _finding_on_input(doubt, skipped.source, skipped.arguments)
+        yield _with_remedy(finding, skipped.remedy)
 
     for resource in unchecked.custom_resources:
         name = ObjectName(resource.kind, resource.namespace, resource.name)
@@ -73,7 +79,13 @@ def unchecked_input(unchecked: UncheckedInput, judged: Collection[ObjectName]) -
         doubt = Doubt.of(
             not_checked_origin(name, why, ABOUT_CUSTOM_RESOURCE), DoubtCode.CUSTOM_RESOURCE
         )
-        yield _finding_on_input(doubt, resource.source, resource.render_command)
+        finding = _finding_on_input(doubt, resource.source, resource.render_command)
+        yield _with_remedy(finding, _REMEDY_BY_KIND.get(resource.kind, _CHECK_ITS_WORKLOADS))
+
+
+def _with_remedy(finding: Finding, remedy: str) -> Finding:
+    """Return the finding with a row on what gets it checked, unless it has a command for that."""
+    return finding if finding.command else finding.with_rows(Row(Label.FIX, remedy))
 
 
 def _with_fix(finding: Finding, action: str, result: str) -> Finding:

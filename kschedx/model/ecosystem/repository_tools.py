@@ -33,6 +33,17 @@ SETTINGS_GROUPS: Final = frozenset(
     }
 )
 """The API groups of tools' config files, which look like objects but are never applied."""
+UNDEPLOYED_FILES: Final = (
+    r"\.[^/]*",
+    r"\.(changes|circleci|devcontainer|forgejo|gitea|github|gitlab|renovate|taskfiles|vscode)/.*",
+    r"\.woodpecker/.*",
+    r"(azure-pipelines|docker-compose|mkdocs|package|package-lock|renovate|Taskfile|tsconfig)\.\w+",
+    r"(artifacthub-repo|cr|ct|lintconf)\.ya?ml",  # Artifact Hub, chart-releaser and chart-testing
+    r"[^/]*\.md\.(gotmpl|j2|tmpl|tpl)",  # the templates of documentation, as for helm-docs
+)
+"""Patterns for the end of a path: hidden files, and the settings of CI servers and other tools."""
+CHART_TEST_FOLDERS: Final = ("ci", "tests", "unittests")
+"""The folders beside a Chart.yaml that hold the input of chart-testing and helm-unittest."""
 PIPELINE_FILES: Final = (
     r"(.*/)?(.*\.(sh|bash|mk|ps1)|Makefile|[Jj]ustfile|Jenkinsfile|Tiltfile"
     r"|(\.(github|gitlab|circleci|taskfiles)/.*|\.gitlab-ci|\.drone|\.travis|azure-pipelines"

@@ -26,10 +26,11 @@ from kschedx.model.ecosystem.custom_resources import text_at
 from kschedx.model.ecosystem.tool_options import INHERITED, SYNC_OPTIONS
 from kschedx.model.repository.downloads import Downloads
 from kschedx.model.repository.masking import safe_message, secrets_in
-from kschedx.model.repository.problems import NotRenderedError, RenderError
+from kschedx.model.repository.problems import NotRenderedError, OutOfReachError, RenderError
 from kschedx.model.repository.programs import ProgramError
 from kschedx.model.repository.tree import File
 from kschedx.model.snapshot.custom_resources import list_or_empty, mappings_in_list
+from kschedx.model.snapshot.files.manifest_builder import RENDER_IT_YOURSELF
 from kschedx.model.snapshot.files.sources import to_utf_8
 from kschedx.model.snapshot.files.unrendered import declares_builds
 from kschedx.model.snapshot.files.yaml_values import YamlDocument, documents
@@ -105,6 +106,13 @@ class BuildGap(Record):
     file: str
     """The file in the repository that has or names the piece; may be empty."""
     why: str
+    remedy: str = RENDER_IT_YOURSELF
+    """What the user can do to get the piece checked."""
+
+    @property
+    def error(self) -> OutOfReachError:
+        """The error for a build that gives nothing without this piece."""
+        return OutOfReachError(self.why, self.remedy)
 
 
 class KeptField(Record):

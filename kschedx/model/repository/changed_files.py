@@ -10,6 +10,7 @@ it is known to deploy. A *root* is a kustomization, chart or folder that nothing
 is rendered as it is now (`new`), and as it was at --base-ref (`old`).
 """
 
+import shlex
 from collections.abc import Iterator, Sequence
 from posixpath import relpath
 from typing import Final
@@ -17,6 +18,11 @@ from typing import Final
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
 from kschedx.base.words import printable
+from kschedx.model.ecosystem.repository_tools import (
+    CHART_TEST_FOLDERS,
+    SETTINGS_GROUPS,
+    UNDEPLOYED_FILES,
+)
 from kschedx.model.repository.builds import Build, Name, PlainFiles, UnrenderableBuild
 from kschedx.model.repository.charts import VALUES_FILE
 from kschedx.model.repository.clusters import shown_name
@@ -24,7 +30,15 @@ from kschedx.model.repository.helm import HelmBuild
 from kschedx.model.repository.problems import ExcludedError
 from kschedx.model.repository.rendering import BuildOutput, Renderer, Rendering
 from kschedx.model.repository.repository import RenderedRoot, Repository
-from kschedx.model.repository.tree import content_of, is_below, join_in_tree, parent_folder
+from kschedx.model.repository.switched_off import switched_off_templates
+from kschedx.model.repository.tree import (
+    ROOT,
+    Tree,
+    content_of,
+    is_below,
+    join_in_tree,
+    parent_folder,
+)
 from kschedx.model.snapshot.files.manifest_builder import SkippedInput
 from kschedx.model.snapshot.files.manifests import is_manifest
 from kschedx.model.snapshot.files.sources import MANIFEST_SUFFIXES
@@ -36,18 +50,17 @@ _DEPLOYABLE_SUFFIXES: Final = (
     *(".cue", ".gotmpl", ".j2", ".jsonnet", ".libsonnet", ".tf", ".tfvars", ".tmpl", ".tpl"),
 )
 """The suffixes of manifests, and of the files from which other tools may generate manifests."""
-_OTHER_TOOL_FILES: Final = lazy_compile(
-    r"(.*/)?(\.[^/]*|\.(github|gitlab|circleci|devcontainer|taskfiles|vscode)/.*"
-    r"|(azure-pipelines|docker-compose|mkdocs|package|package-lock|renovate"
-    r"|Taskfile|tsconfig)\.\w+)"
-)
-"""Matches hidden files and the settings of CI servers and other tools, which are not deployed."""
+_OTHER_TOOL_FILES: Final = lazy_compile(rf"(.*/)?({'|'.join(UNDEPLOYED_FILES)})")
+_API_GROUP: Final = lazy_compile(rb"""(?m)^apiVersion: *["']?([\w.-]+)""")
 _STANDARD_CHART_FILES: Final = (VALUES_FILE, "values.schema.json", "requirements.yaml")
 """The files beside Chart.yaml that Helm always reads."""
 _READS_FILE: Final = lazy_compile(rb'\.Files\b(?:\.\w+\s+(?:\(printf?\s+)?"([^"%*?{[]*))?')
 """Matches a use of .Files in a template. The group is the fixed prefix of the path, if any."""
 _CHART_DOCUMENTATION: Final = lazy_compile(r"(\.md|\.lock|LICENSE|OWNERS|Makefile)$")
 """Matches the files that document or maintain a chart, and that templates are unlikely to read."""
+_REMEDY_IF_UNREAD: Final = (
+    "list it in a kustomization, give it with --values, or --exclude it if it is not deployed"
+)
 _MAX_TRIALS: Final = 20
 """How many changed files of a chart are tested one by one. More are tested in one rendering."""
 
@@ -82,9 +95,36 @@ def unaccounted_files(
     already_reported = {document.name for document in repository.other_documents}
     for path in sorted(changed):
         shown_path = repository.display_path(path)
-        if shown_path not in already_reported:
-            reason = _why_hidden(repository, path) or why
-            yield SkippedInput("file", "", shown_path, Source(shown_path, 1, 1), reason)
+        if shown_path not in already_reported and not _is_for_tests(repository.tree, path):
+            reason, remedy = _why_hidden(repository, path) or (why, _REMEDY_IF_UNREAD)
+            yield SkippedInput("file", "", shown_path, Source(shown_path, 1, 1), reason, remedy)
+
+
+def unrendered_templates(
+    repository: Repository, roots: Sequence[RenderedRoot], renderer: Renderer
+) -> Iterator[SkippedInput]:
+    """Yield each changed template of a chart whose change the given values switch off."""
+    if repository.base is None:
+        return
+    for template in switched_off_templates(repository.base, roots, renderer):
+        if not repository.is_excluded(template.path):
+            shown_path = repository.display_path(template.path)
+            source = Source(shown_path, template.line, 1)
+            yield SkippedInput("file", "", shown_path, source, template.why, template.remedy)
+
+
+def _is_for_tests(tree: Tree, path: str) -> bool:
+    """Return whether a file belongs to the tests of a chart, or configures a tool such as kuttl."""
+    groups = {group.decode() for group in _API_GROUP.findall(content_of(tree, path))}
+    if groups and groups <= SETTINGS_GROUPS:
+        return True
+    while path != ROOT:
+        folder = parent_folder(path)
+        is_test_folder = path.rpartition("/")[2] in CHART_TEST_FOLDERS
+        if is_test_folder and CHART_FILE in tree.names(folder):
+            return True
+        path = folder
+    return False
 
 
 def _data_files_of_rendered_charts(renderings: Sequence[Rendering]) -> set[str]:
@@ -97,17 +137,18 @@ def _data_files_of_rendered_charts(renderings: Sequence[Rendering]) -> set[str]:
     return paths
 
 
-def _why_hidden(repository: Repository, path: str) -> str:
-    """Return a reason for the user if a manifest was skipped for its hidden folder; else empty."""
+def _why_hidden(repository: Repository, path: str) -> tuple[str, str] | None:
+    """Return the reason and the remedy if a manifest was skipped for its hidden folder."""
     named_parents = [named for named in repository.named_paths if is_below(path, named)]
     if not named_parents or not is_manifest(content_of(repository.tree, path)):
-        return ""
+        return None
     nearest = max(named_parents, key=len)
     hidden = hidden_folder_in(parent_folder(relpath(path, nearest)))
     if not hidden:
-        return ""
+        return None
     folder = repository.display_path(join_in_tree(nearest, hidden))
-    return printable(f"it has changed, but the hidden folder {folder} is read only if you name it")
+    why = f"it has changed, but the hidden folder {folder} is read only if you name it"
+    return printable(why), printable(f"add {shlex.quote(folder)} to the command")
 
 
 def _failed_parents(rendering: Rendering) -> Iterator[Name]:

@@ -130,7 +130,7 @@ def clusters_of(
             build = rendered.new.builds.get(name) or (rendered.old or rendered.new).builds[name]
             is_selected = destination in (None, build.destination or "in-cluster")
             if is_selected or _may_target_any_cluster(build):
-                key = rendered.root.folder, build.destination
+                key = rendered.root.environment or rendered.root.folder, build.destination
                 groups.setdefault(key, []).append(Part(rendered, name))
     _require_destination(roots, destination, is_needed=as_one)
     if as_one:
@@ -160,7 +160,7 @@ def _split_by_environment(
     if not root_environments:
         yield root_folder, tuple(parts)
     for environment in root_environments:
-        environment_parts = (part for part in parts if part.name.name in environment.folders)
+        environment_parts = (part for part in parts if part.name.name in environment.paths)
         yield environment.name, tuple(environment_parts)
 
 

@@ -16,8 +16,9 @@ from kschedx.model.repository.absent_files import AbsentFiles
 from kschedx.model.repository.builds import Item, Name
 from kschedx.model.repository.downloads import Downloads
 from kschedx.model.repository.git import repository_name
+from kschedx.model.repository.local_sources import LocalSources, remedy_if_local
 from kschedx.model.repository.problems import UNKNOWN_VARIABLE, OutOfReachError
-from kschedx.model.repository.tree import Tree, join_in_tree
+from kschedx.model.repository.tree import ROOT, Tree, join_in_tree
 
 ASSUMED_THIS_REPOSITORY: Final = (
     "git has no remote here, so a source whose path exists is taken for this one"
@@ -42,8 +43,9 @@ class BuildTools(Record):
     has_base: bool
     """Whether --base-ref is given."""
     absent_files: AbsentFiles
+    local_sources: LocalSources
     unread_changes: Callable[[], Collection[str] | None] = lambda: None
-    """Returns the changed files that no top-level kustomization or chart reads; None if unknown."""
+    """Returns the changed files that no top-level kustomization reads; None if unknown."""
 
 
 class Context(Record):
@@ -78,7 +80,14 @@ class Context(Record):
                     self.note(ASSUMED_THIS_REPOSITORY)
                 return self.tree
             description = f"the branch {branch}, which is not checked out,"
-        return self.tools.downloads.repository(url, revision or "HEAD", printable(description))
+        try:
+            return self.tools.downloads.repository(url, revision or "HEAD", printable(description))
+        except OutOfReachError as error:
+            if is_this_repository or not self.tree.is_folder(path) or path == ROOT:
+                raise
+            # The path exists here too, as in a fork or a mirror.
+            remedy = f"{error.remedy}, or {remedy_if_local(repository_name(url))}"
+            raise OutOfReachError(str(error), remedy) from error
 
 
 class NotYetError(Exception):

@@ -15,7 +15,7 @@ from kschedx.model.repository.context import BuildTools
 from kschedx.model.repository.references import refers_to
 from kschedx.model.repository.repository import RenderedRoot, Repository
 from kschedx.model.repository.roots import FOLDER, objects_in_file
-from kschedx.model.repository.tree import ROOT, parent_folder
+from kschedx.model.repository.tree import ROOT, is_below, parent_folder
 from kschedx.model.snapshot.custom_resources import mappings_in_list, value_at
 from kschedx.model.snapshot.files.unrendered import CHART, KUSTOMIZATION_FILES
 
@@ -76,9 +76,18 @@ class DeployedParts:
                 # The kustomization in this parent folder does not include the part. Without a
                 # deploy tool, the part may still be an overlay that lies below its own base.
                 return not (is_plain or self._has_deploy_tool)
-            if refers_to(self._references, folder):
+            if refers_to(self._references, folder) or self._is_deployed_from_outside(folder):
                 return True
         return not self._has_deploy_tool
+
+    def _is_deployed_from_outside(self, folder: str) -> bool:
+        """Return whether the user has named a folder of which the repository deploys no part.
+
+        The repository then does not choose among its subfolders. Something else, such as the Flux
+        of a platform team, deploys the whole folder.
+        """
+        is_named = folder in self._repository.named_paths
+        return is_named and not any(is_below(path, folder) for path in self._references)
 
 
 def _charts_of(spec: Mapping[str, Any]) -> list[str]:

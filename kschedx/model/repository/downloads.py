@@ -100,7 +100,8 @@ class Downloads:
         """
         self._require_allowed(what or "another repository or revision", url, "ssh://", "git@")
         if not _REVISION.fullmatch(revision):
-            raise OutOfReachError("a revision that is a range or a variable is not downloaded")
+            why = "a revision that is a range or a variable is not downloaded"
+            raise OutOfReachError(why, "name a branch, a tag or a commit")
         return self._download_once(
             f"{url} {revision}", lambda cache_path: _fetch_repository(url, revision, cache_path)
         )
@@ -113,7 +114,7 @@ class Downloads:
     def _require_allowed(self, what: str, url: str, *more_schemes: str) -> None:
         """Raise OutOfReachError unless downloads are allowed, and the URL's scheme is too."""
         if not self.is_allowed:
-            raise OutOfReachError(f"{what} is read only with --download")
+            raise OutOfReachError(f"{what} is read only with --download", "add --download")
         if not url.startswith(("https://", "http://", *more_schemes)):
             raise OutOfReachError(f"{what} is downloaded only over HTTP, SSH or OCI")
 

@@ -3,6 +3,9 @@
 Two folders are *rivals* if they define the same object differently. One cluster cannot have both:
 if `kschedx check` read them together, the later definition would hide the faults of the earlier
 one. So rivals go into different environments, and each environment is checked as its own cluster.
+
+The files of one folder, such as `dev.yaml` and `live.yaml`, are sorted in the same way. The
+functions here then get files in the place of folders.
 """
 
 from collections.abc import Hashable, Mapping, Sequence
@@ -18,7 +21,7 @@ class Environment(Record):
 
     name: str
     """The folder that distinguishes this environment from the others, such as "k8s/prod"."""
-    folders: frozenset[str]
+    paths: frozenset[str]
 
 
 def find_environments(objects: Mapping[str, Mapping[Hashable, Any]]) -> list[Environment]:

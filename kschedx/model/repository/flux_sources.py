@@ -24,6 +24,7 @@ from kschedx.model.ecosystem.custom_resources import text_at
 from kschedx.model.repository.builds import Item, Name, mapping_or_empty, strings_in
 from kschedx.model.repository.context import Context
 from kschedx.model.repository.git import repository_name
+from kschedx.model.repository.local_sources import remedy_if_local
 from kschedx.model.repository.plain_values import format_scalar
 from kschedx.model.repository.problems import OutOfReachError, RenderError
 from kschedx.model.repository.source_fields import FIELDS, require_known_fields
@@ -33,7 +34,7 @@ from kschedx.model.snapshot.custom_resources import mappings_in_list
 FLUX_SYSTEM_SOURCE: Final = "flux-system"
 """The name of the GitRepository that Flux's installation creates.
 
-It is taken to mean the repository being checked, even if no file there defines it.
+It may mean the repository being checked even if no file there defines it.
 """
 _PINNING_FIELDS: Final = ("commit", "name", "semver", "tag")
 """The fields of a GitRepository's `ref` that take precedence over `branch`, strongest first."""
@@ -88,7 +89,8 @@ def find_source(name: Name, context: Context) -> Item:
     """
     source = context.find(name)
     if source is None:
-        raise OutOfReachError(f"the {name.kind or 'source'} is not in the repository")
+        why = f"the {name.kind or 'source'} is not in the repository"
+        raise OutOfReachError(why, "add a file that defines it, in any folder")
     require_known_fields(name.kind, source.spec, f"its {name.kind}")
     return source
 
@@ -113,7 +115,10 @@ def common_definition(items: Sequence[Item]) -> Item | None:
             continue
         if item.name.name == FLUX_SYSTEM_SOURCE:
             return None
-        raise OutOfReachError(f"the repository defines the {item.name.kind} in several ways")
+        raise OutOfReachError(
+            f"the repository defines the {item.name.kind} in several ways",
+            "name only the folders of one cluster, including the one that defines it",
+        )
     return definitions[0]
 
 
@@ -138,13 +143,19 @@ def source_tree(item: Item, reference: Mapping[str, Any], path: str, context: Co
         return _generated_artifact(generator, name, context)
     if not name.kind:
         raise OutOfReachError("it names no source, so it may be a patch")
+    is_local = context.tools.local_sources.has(name)
     if name.kind != "GitRepository":
-        raise OutOfReachError("a source that is no GitRepository is not read")
-    is_flux_system = name.name == FLUX_SYSTEM_SOURCE
-    # Only flux-system may be undefined in the repository. Its spec is then empty.
-    spec = {} if is_flux_system and not context.find(name) else find_source(name, context).spec
+        if is_local:
+            return context.tree
+        why = "a source that is no GitRepository is not read"
+        raise OutOfReachError(why, remedy_if_local(name.name))
+    definition = _definition_of(name, context, is_needed=not is_local)
+    if definition is None and not (is_local or _is_own_flux_system(name, path, context)):
+        why = printable(f"the GitRepository {name.name} is not in the repository")
+        raise OutOfReachError(why, remedy_if_local(name.name))
+    spec = definition.spec if definition else {}
     # Whatever its URL, flux-system is taken for this repository if the path exists here.
-    if not spec or (is_flux_system and context.tree.is_folder(path)):
+    if is_local or not spec or (name.name == FLUX_SYSTEM_SOURCE and context.tree.is_folder(path)):
         tree = context.tree
     else:
         pins = [text_at(spec, f"ref.{key}") for key in _PINNING_FIELDS]
@@ -152,6 +163,30 @@ def source_tree(item: Item, reference: Mapping[str, Any], path: str, context: Co
         tree = context.repository(text_at(spec, "url"), revision, path, is_pinned=any(pins))
     sparse_folders = tuple(strings_in(spec.get("sparseCheckout")))
     return _git_artifact(tree, sparse_folders, text_at(spec, "ignore"))
+
+
+def _definition_of(name: Name, context: Context, *, is_needed: bool) -> Item | None:
+    """Return a GitRepository; None if the repository lacks it. May raise NotYetError.
+
+    If it cannot be read, raises OutOfReachError if it `is_needed`, and else returns None.
+    """
+    try:
+        return find_source(name, context) if context.find(name) else None
+    except OutOfReachError:
+        if is_needed:
+            raise
+        return None
+
+
+def _is_own_flux_system(name: Name, path: str, context: Context) -> bool:
+    """Return whether a GitRepository that no file defines is flux-system, and is this repository.
+
+    A team's repository may take shared folders from the flux-system of its platform.
+    """
+    local_sources = context.tools.local_sources
+    if name.name != FLUX_SYSTEM_SOURCE or local_sources.names_flux_sources:
+        return False
+    return context.tree.is_folder(path) or local_sources.seems_flux_system()
 
 
 @lru_cache(maxsize=64)  # charts are cached by their tree, so equal sources must give the same one

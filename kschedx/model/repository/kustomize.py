@@ -35,7 +35,6 @@ from kschedx.model.repository.helm import HelmBuild
 from kschedx.model.repository.optional_patches import with_optional_patches
 from kschedx.model.repository.problems import (
     NotRenderedError,
-    OutOfReachError,
     RenderError,
 )
 from kschedx.model.repository.programs import (
@@ -119,14 +118,14 @@ class KustomizeBuild(Build, dict=True, kw_only=True):
             output = self._run_kustomize({**files, **self.rewritten})
         except ProgramError as error:
             if self.gaps:  # the cause may be a gap, as with a replacement from an absent object
-                raise OutOfReachError(self.gaps[0].why) from error
+                raise self.gaps[0].error from error
             self._require_valid_yaml()
             raise self.failure("kustomize", error) from error
         items: list[Item] = []
         for document in _DOCUMENT_START.split(output):
             items += self._parse_document(document)
         if self.gaps and not items:
-            raise OutOfReachError(self.gaps[0].why)
+            raise self.gaps[0].error
         if self.needs_namespaces:
             _require_namespaces(items)
         return items

@@ -75,6 +75,7 @@ _REMOTE_RESOURCE: Final = lazy_compile(
 
 _REMOTE_FILE: Final = lazy_compile(r"https?://[^?]*\.(ya?ml|json)(\?.*)?")
 
+_WRITE_FILE_FIRST: Final = "run the check after the step that writes the file"
 _PLUGIN_NOT_RUN: Final = "a plugin of kustomize is not run"
 
 _MAX_KUSTOMIZATIONS: Final = 5_000
@@ -217,7 +218,7 @@ class KustomizeCollector:
                     # These change the other objects, so the output would be wrong without them.
                     if key in ("components", "transformers"):
                         raise
-                    self._add_gap(place, str(error))
+                    self._add_gap(place, error)
 
     def _without_urls(self, place: _Location, generator: Any) -> Any:
         """Remove the URLs from the `files` of a ConfigMap or Secret generator, and note a gap.
@@ -228,11 +229,12 @@ class KustomizeCollector:
         local = [entry for entry in files if "://" not in entry]
         if local == files:
             return generator
-        self._add_gap(place, "a generator's file at a URL is not read")
+        self._add_gap(place, OutOfReachError("a generator's file at a URL is not read"))
         return {**generator, "files": local}
 
-    def _add_gap(self, place: _Location, why: str) -> None:
-        self._gaps.append(BuildGap(self._files.get(place.copy, File(b"")).origin, why))
+    def _add_gap(self, place: _Location, error: OutOfReachError) -> None:
+        file = self._files.get(place.copy, File(b"")).origin
+        self._gaps.append(BuildGap(file, str(error), error.remedy))
 
     def _collect_resource(self, place: _Location, entry: str) -> str:
         """Collect a file or folder that a kustomization names. Return the entry for the copy."""
@@ -340,7 +342,8 @@ class KustomizeCollector:
         target = place.beside(entry)
         if self._counts_as_empty(target, place, field):
             self._files[target.copy] = File(b"")
-            self._add_gap(place, "a file of a generator does not exist, and counts as empty")
+            why = "a file of a generator does not exist, and counts as empty"
+            self._add_gap(place, OutOfReachError(why, _WRITE_FILE_FIRST))
         else:
             self._require_file(target, place)
 
@@ -393,7 +396,7 @@ class KustomizeCollector:
                 chart.files_with_dependencies(self._downloads, build.given_values())
             except OutOfReachError as error:
                 self._included.update(build.used)
-                self._add_gap(place, str(error))
+                self._add_gap(place, error)
                 return ""
         self._charts[f"{path}.yaml"] = build
         return f"{path}.yaml"
@@ -438,7 +441,8 @@ class KustomizeCollector:
             if "${" in target.path:  # a variable that was not substituted
                 raise OutOfReachError(UNKNOWN_VARIABLE)
             if self._absent and self._absent.may_be_written(target.path):
-                raise OutOfReachError(f"{target.path} exists only once the pipeline has written it")
+                why = f"{target.path} exists only once the pipeline has written it"
+                raise OutOfReachError(why, _WRITE_FILE_FIRST)
             raise RenderError(f"{referrer.path} names {target.path}, which does not exist")
         if is_encrypted(file.content):
             raise OutOfReachError(ENCRYPTED)

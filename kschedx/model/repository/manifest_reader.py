@@ -16,6 +16,7 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import count
+from typing import Final
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
@@ -45,7 +46,11 @@ from kschedx.model.repository.unknown_values import (
     values_files_near,
 )
 from kschedx.model.snapshot.files.manifest import Manifest, ManifestKey
-from kschedx.model.snapshot.files.manifest_builder import SkippedInput
+from kschedx.model.snapshot.files.manifest_builder import (
+    DECRYPT_IT_YOURSELF,
+    RENDER_IT_YOURSELF,
+    SkippedInput,
+)
 from kschedx.model.snapshot.files.manifests import (
     Deployer,
     Manifests,
@@ -59,6 +64,7 @@ from kschedx.model.snapshot.snapshot import Source
 
 SurroundingObjects = Sequence[tuple[Build, Item]]
 """Objects of unchanged builds, which are added as context to the new manifests and to the base."""
+_CORRECT_ERROR: Final = "correct that error"
 
 
 class ManifestReader:
@@ -284,7 +290,9 @@ class ManifestReader:
                 f"{later_name} defines {item.name} too, and only that version is checked"
             )
             source = self.with_shown_path(item.source or build.source)
-            yield SkippedInput(f"part of {name.kind}", name.namespace, name.name, source, why)
+            remedy = "check the two separately, or leave one out with --exclude"
+            kind = f"part of {name.kind}"
+            yield SkippedInput(kind, name.namespace, name.name, source, why, remedy)
 
     def _key_of(self, item: Item) -> Name:
         """Return the name under which `Manifests.deployer` looks an object up."""
@@ -323,7 +331,7 @@ class ManifestReader:
             for gap in build.gaps:
                 place = self.with_shown_path(Source(gap.file, 1, 1)) if gap.file else source
                 yield SkippedInput(
-                    f"part of {name.kind}", name.namespace, name.name, place, gap.why
+                    f"part of {name.kind}", name.namespace, name.name, place, gap.why, gap.remedy
                 )
         elif isinstance(output.error, ExcludedError):  # the user has excluded it from the check
             return
@@ -332,7 +340,9 @@ class ManifestReader:
             command: tuple[str, ...] = ()
             if name.kind == HELMFILE:  # kschedx never runs helmfile, but tells the user how to
                 command = ("helmfile", "--quiet", "--file", name.name, "template")
-            yield SkippedInput(*name, source, str(output.error), command)
+            error = output.error
+            remedy = error.remedy if isinstance(error, OutOfReachError) else _CORRECT_ERROR
+            yield SkippedInput(*name, source, str(error), remedy, command)
         else:
             qualified_name = f"{name.namespace}/{name.name}" if name.namespace else name.name
             lacks_program = isinstance(output.error, SetupError)
@@ -375,7 +385,9 @@ class ManifestReader:
                 if mentions_kind_with_pods(text) or makes_pods(
                     item.group, item.name.kind, item.spec
                 ):
-                    problems.append(SkippedInput(*item.name, source, ENCRYPTED))
+                    problems.append(
+                        SkippedInput(*item.name, source, ENCRYPTED, DECRYPT_IT_YOURSELF)
+                    )
                 continue
             # With these line breaks, messages about the object name the line of its source.
             document = Document(source.file, b"\n" * (source.line - 1) + text)
@@ -386,7 +398,8 @@ class ManifestReader:
                 problems.append(SkippedInput(*item.name, source, UNKNOWN_VARIABLE))
             elif error.code == "incomplete-manifest" and _is_partial_apply(item):
                 why = "it is applied server-side, to an object that the repository does not show"
-                problems.append(SkippedInput(*item.name, source, why))
+                remedy = "check the manifest of the whole object"
+                problems.append(SkippedInput(*item.name, source, why, remedy))
             else:
                 # Report it as a failure of the build, at the position of the object.
                 at_object = replace(build, source=item.source or build.source)
@@ -531,7 +544,8 @@ def _invalid_output(error: KschedxError, source: Source) -> BuildOutput:
 
 def _unread_for_old_failure(failure: Unrendered) -> SkippedInput:
     why = f"as in the base, {failure.why or 'it must be rendered first'}"
-    return SkippedInput(failure.tool, "", failure.folder, failure.source, why)
+    remedy = failure.hint or (_CORRECT_ERROR if failure.why else RENDER_IT_YOURSELF)
+    return SkippedInput(failure.tool, "", failure.folder, failure.source, why, remedy)
 
 
 def _objects_lost_in_new_gaps(part: Part) -> set[Name]:

@@ -6,6 +6,7 @@ The class of the error decides what `kschedx check` reports: the error `not-rend
 
 from typing import Final
 
+from kschedx.model.snapshot.files.manifest_builder import RENDER_IT_YOURSELF
 from kschedx.model.snapshot.snapshot import Source
 
 UNKNOWN_VARIABLE: Final = "the value of a variable is not known"
@@ -23,6 +24,11 @@ class OutOfReachError(NotRenderedError):
 
     The input may well be correct, so `check` reports it as `not-checked`.
     """
+
+    def __init__(self, why: str, remedy: str = RENDER_IT_YOURSELF) -> None:
+        super().__init__(why)
+        self.remedy = remedy
+        """What the user can do to get the input checked."""
 
 
 class ExcludedError(NotRenderedError):

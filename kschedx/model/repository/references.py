@@ -50,7 +50,7 @@ def references_of(item: Item, tree: Tree, tools: BuildTools) -> list[str]:
     # An Application's paths are added in the last line. A Flux object has none of those fields.
     flux_folders = [] if item.name.kind == "Application" else declared_folders(spec)
     source_names = text_at(spec, "sourceRef.name"), text_at(spec, "chart.spec.sourceRef.name")
-    if FLUX_SYSTEM_SOURCE not in source_names:  # that source always means this repository
+    if {FLUX_SYSTEM_SOURCE, *tools.local_sources.given}.isdisjoint(source_names):
         # The source may be another repository, and the path "." exists in every repository.
         flux_folders = [path for path in flux_folders if path != ROOT]
     values_files = strings_in(value_at(spec, "chart.spec.valuesFiles")) if flux_folders else []
@@ -211,7 +211,7 @@ def refers_to(patterns: Iterable[str], folder: str) -> bool:
 
 def watched_files(item: Item, tree: Tree, tools: BuildTools) -> dict[str, File]:
     """Return the files whose change affects `item`, a declaration that is not rendered."""
-    # `unread_changes` gives the changed files that no kustomization or chart reads. It gives None
+    # `unread_changes` gives the changed files that no kustomization reads. It gives None
     # if they are unknown: there is no base, or only a part of the repository is checked.
     unread_changes = tools.unread_changes() if item.name.kind == "ApplicationSet" else None
     if unread_changes is None:

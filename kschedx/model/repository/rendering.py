@@ -64,6 +64,7 @@ _REFERABLE_KINDS: Final = (
 )
 """The kinds that a declaration can refer to."""
 _MAX_BUILDS: Final = 10_000
+_GIVE_VALUES: Final = "name the outer chart, and give its values with --values FILE"
 
 
 class BuildOutput(Record):
@@ -216,7 +217,7 @@ class Rendering:
                 errors = [str(result.error) for result in self._renderer.outputs(counterparts)]
                 if errors and str(output.error) not in errors:
                     why = f"with an empty default of {outer}, {output.error}"
-                    return BuildOutput(error=OutOfReachError(why))
+                    return BuildOutput(error=OutOfReachError(why, _GIVE_VALUES))
         return output
 
     def _add_declaration(self, new: Declaration) -> None:
@@ -312,7 +313,8 @@ class Rendering:
         if "sops" in item.value:
             raise OutOfReachError(ENCRYPTED)
         if name != item.name:  # `_add_declaration` has numbered the name
-            raise OutOfReachError(f"another {name.kind} has the same name")
+            remedy = "name only the files and folders of its own cluster"
+            raise OutOfReachError(f"another {name.kind} has the same name", remedy)
         require_known_fields(name.kind, item.spec)
         if not item.is_known:  # the declaration itself depends on a value that is unknown
             raise OutOfReachError(item.doubt)
@@ -366,7 +368,7 @@ def _excuse_error_from_defaults(error: NotRenderedError, parent: Build | None) -
     values that a real installation would give it.
     """
     if has_only_defaults(parent) and type(error) is RenderError:
-        return OutOfReachError(f"with the default values of its chart, {error}")
+        return OutOfReachError(f"with the default values of its chart, {error}", _GIVE_VALUES)
     return error
 
 

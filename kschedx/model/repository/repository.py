@@ -29,6 +29,7 @@ from kschedx.model.repository.downloads import Downloads
 from kschedx.model.repository.flux_sources import common_definition
 from kschedx.model.repository.git import Commit, base_commit, remotes_of, work_tree_branches
 from kschedx.model.repository.kustomize import KustomizeBuild
+from kschedx.model.repository.local_sources import LocalSources
 from kschedx.model.repository.problems import NotRenderedError, SetupError
 from kschedx.model.repository.references import references_of, references_of_template, refers_to
 from kschedx.model.repository.rendering import (
@@ -47,8 +48,10 @@ from kschedx.model.repository.roots import (
     changed_charts,
     find_roots,
     flux_sources_by_name,
+    is_flux_system,
     objects_in_file,
     root_for_left_out_file,
+    split_by_environment,
 )
 from kschedx.model.repository.tree import (
     ROOT,
@@ -84,6 +87,8 @@ class RepositoryOptions(Record):
     release: str = ""
     """The name of the Helm release, from --release."""
     exclusions: Exclusions = Exclusions()
+    local_sources: Sequence[str] = ()
+    """The names of Flux's sources and the URLs that stand for this checkout (--local-source)."""
 
 
 class RenderedRoot(Record):
@@ -278,7 +283,10 @@ class Repository:
         `namespace` is for the objects that state none.
         """
         # What needs git or a search of all files is computed on first use, and only once.
-        remotes = cache(lambda: remotes_of(self.folder))
+        local_sources = LocalSources(
+            self.options.local_sources, cache(lambda: is_flux_system(self.tree, self.base))
+        )
+        remotes = cache(lambda: {*remotes_of(self.folder), *local_sources.repositories})
         flux_sources_in = cache(flux_sources_by_name)
 
         def find_flux_source(tree: Tree, name: Name) -> Item | None:
@@ -289,7 +297,15 @@ class Repository:
         has_base = self.base is not None
         absent = AbsentFiles(self.tree, self.base)
         tools = BuildTools(
-            downloads, server, namespace, remotes, branches, self.is_excluded, has_base, absent
+            downloads,
+            server,
+            namespace,
+            remotes,
+            branches,
+            self.is_excluded,
+            has_base,
+            absent,
+            local_sources,
         )
         unread_changes = cache(lambda: self._unread_changes(tools))
         return Renderer(replace(tools, unread_changes=unread_changes), find_flux_source)
@@ -328,10 +344,13 @@ class Repository:
         """Return the work tree with new contents for some files. Nothing is written to disk."""
         return EditedTree(self.tree, edits) if edits else self.tree
 
-    def render(self, renderer: Renderer, tree: Tree, on_progress: OnProgress) -> list[RenderedRoot]:
+    def render(
+        self, renderer: Renderer, tree: Tree, on_progress: OnProgress, *, as_one: bool
+    ) -> list[RenderedRoot]:
         """Render each root that no other root includes, and return them sorted by folder.
 
-        With a base, the builds that are the same in both versions are left pending.
+        With a base, the builds that are the same in both versions are left pending. `as_one` says
+        that all goes to one cluster, so that no folder is split into environments.
         """
         # Each rendered root, with the files that it deploys.
         done: dict[Root, tuple[RenderedRoot, set[str]]] = {}
@@ -351,14 +370,15 @@ class Repository:
                 root = _skip_chart_if_referred_to(
                     root, chain(written_referrers(), failed_referrers)
                 )
-            rendered = self._render_root(renderer, root, tree, charts)
-            root_files = _used_files(rendered.new)
-            # The order of the roots is only a guess, so this root may include earlier ones.
-            if included := [other for other in done if root_files.issuperset(other.files)]:
-                done = {other: result for other, result in done.items() if other not in included}
-                used_files = set[str]().union(*(files for _, files in done.values()))
-            done[root] = rendered, root_files
-            used_files |= root_files
+            for each in [root] if as_one else split_by_environment(tree, root):
+                rendered = self._render_root(renderer, each, tree, charts)
+                root_files = _used_files(rendered.new)
+                # The order of the roots is only a guess, so this root may include earlier ones.
+                if included := [other for other in done if root_files.issuperset(other.files)]:
+                    done = {other: done[other] for other in done if other not in included}
+                    used_files = set[str]().union(*(files for _, files in done.values()))
+                done[each] = rendered, root_files
+                used_files |= root_files
         results = [result for result, _ in done.values()]
         for root in self._roots_for_left_out_files(results):
             results.append(self._render_root(renderer, root, tree, charts))
@@ -405,13 +425,14 @@ class Repository:
                     yield _Referrer(str(item.name), path, references_of(item, self.tree, tools))
 
     def _unread_changes(self, tools: BuildTools) -> list[str] | None:
-        """Return the changed input files that no kustomization or chart among the roots reads.
+        """Return the changed input files that no kustomization among the roots reads.
 
+        A chart does not count, because an ApplicationSet may render it with other values.
         Return None if there is no base, or if the user has named only a part of the repository.
         """
         if self.base is None or ROOT not in self.named_paths:
             return None
-        roots = (root for root in self.roots if root.tool != FOLDER)
+        roots = (root for root in self.roots if root.tool not in (FOLDER, CHART))
         builds = (build for root in roots for build in self._builds(root, self.tree, tools))
         read = {path for build in builds for path in build.origins}
         return [path for path in self._input_files if path not in read and self._has_changed(path)]
@@ -493,9 +514,8 @@ def _skip_chart_if_referred_to(chart: Root, referrers: Iterable[_Referrer]) -> R
         return chart
     if deployer == HELMFILE:
         return replace(chart, skip_reason=HELMFILE_SKIP_REASON)
-    return replace(
-        chart, skip_reason=printable(f"it gets its values from {deployer}, which is not checked")
-    )
+    why = printable(f"it gets its values from {deployer}, which is not checked")
+    return replace(chart, skip_reason=why, remedy="name only this chart, with --values FILE")
 
 
 def _used_files(rendering: Rendering) -> set[str]:

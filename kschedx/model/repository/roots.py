@@ -10,11 +10,11 @@ repository's files.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
-from kschedx.base.record import Record
+from kschedx.base.record import Record, replace
 from kschedx.model.ecosystem.custom_resources import text_at
 from kschedx.model.ecosystem.deploy_tools import RELEASE_NAME
 from kschedx.model.repository.builds import (
@@ -28,17 +28,21 @@ from kschedx.model.repository.builds import (
 )
 from kschedx.model.repository.charts import chart_folders, local_chart
 from kschedx.model.repository.context import BuildTools
+from kschedx.model.repository.environments import find_environments
+from kschedx.model.repository.flux_sources import FLUX_SYSTEM_SOURCE
 from kschedx.model.repository.helm import HelmBuild
 from kschedx.model.repository.kustomize import kustomization_in
 from kschedx.model.repository.kustomize_collector import KustomizeCollector
 from kschedx.model.repository.problems import NotRenderedError, OutOfReachError
 from kschedx.model.repository.references import (
+    declared_folders,
     references_of,
     references_of_helmfile,
     referred_files,
 )
 from kschedx.model.repository.tree import ROOT, File, Tree, content_of, join_in_tree, parent_folder
 from kschedx.model.repository.unknown_values import ChartWithoutValues
+from kschedx.model.snapshot.files.manifest_builder import RENDER_IT_YOURSELF
 from kschedx.model.snapshot.files.sources import MANIFEST_SUFFIXES, Document, is_encrypted
 from kschedx.model.snapshot.files.unrendered import (
     CHART,
@@ -89,6 +93,10 @@ class Root(Record):
     """The file that marks the root, such as its Chart.yaml, or for FOLDER all the manifests."""
     skip_reason: str = ""
     """The reason why the root is not rendered; empty if it is rendered."""
+    remedy: str = RENDER_IT_YOURSELF
+    """What the user can do to get a root with a `skip_reason` checked."""
+    environment: str = ""
+    """The file that tells this root from others with the same folder; usually empty."""
 
     def builds(
         self, tree: Tree, head: Tree, tools: BuildTools, options: ChartOptions
@@ -128,7 +136,7 @@ class Root(Record):
         # With --base-ref, these files show whether the user's change affects the root.
         patterns = self.references(tree, tools) if tools.has_base else []
         files = referred_files(patterns, tree, tools)
-        error = OutOfReachError(self.skip_reason)
+        error = OutOfReachError(self.skip_reason, self.remedy)
         if self.tool != CHART:
             return UnrenderableBuild(name=name, source=source, files=files, error=error)
         # The syntax of a chart can be checked even if its values are unknown.
@@ -243,6 +251,33 @@ def _roots_of_plain_files(tree: Tree, paths: Sequence[str]) -> Iterator[Root]:
         yield Root(FOLDER, ROOT, other_files)
 
 
+def split_by_environment(tree: Tree, root: Root) -> list[Root]:
+    """Return a root for each environment of a folder with declarations; else only `root`.
+
+    For example, `dev.yaml` and `live.yaml` may define an ApplicationSet of the same name. One
+    cluster cannot have both, so each is rendered alone, with the folder's other files.
+    """
+    is_one_folder = root.tool == FOLDER and all(
+        parent_folder(path) == root.folder for path in root.files
+    )
+    if not is_one_folder or not any(declares_builds(content_of(tree, path)) for path in root.files):
+        return [root]
+    objects: dict[str, dict[Hashable, Any]] = {}
+    for path in root.files:
+        named = (
+            item for item in objects_in_file(tree, path) if text_at(item.value, "metadata.name")
+        )
+        objects[path] = {(item.group, item.name): item.value for item in named}
+    return [
+        replace(
+            root,
+            files=tuple(path for path in root.files if path in environment.paths),
+            environment=environment.name,
+        )
+        for environment in find_environments(objects)
+    ] or [root]
+
+
 def root_for_left_out_file(tree: Tree, path: str, tool: str) -> Root:
     """Return a root whose `skip_reason` explains why nothing renders the file at `path`.
 
@@ -250,6 +285,7 @@ def root_for_left_out_file(tree: Tree, path: str, tool: str) -> Root:
     which.
     """
     folder = parent_folder(path)
+    remedy = "name it in the command, or leave it out with --exclude"
     if hidden_folder_in(folder):
         why = "it is in a hidden folder, and nothing includes it"
     # For a Chart.yaml, the search begins above its folder, so that it does not find itself.
@@ -261,7 +297,8 @@ def root_for_left_out_file(tree: Tree, path: str, tool: str) -> Root:
         why = "no kustomization that is rendered lists it"
     else:
         why = "it is a template, or not valid YAML"
-    return Root(tool, path if tool in (FILE, HELMFILE) else folder, (path,), why)
+        remedy = RENDER_IT_YOURSELF
+    return Root(tool, path if tool in (FILE, HELMFILE) else folder, (path,), why, remedy)
 
 
 def objects_in_file(tree: Tree, path: str) -> list[Item]:
@@ -299,6 +336,27 @@ def flux_sources_by_name(tree: Tree) -> dict[Name, list[Item]]:
             for item in objects_in_file(tree, path):
                 objects.setdefault(item.name._replace(namespace=""), []).append(item)
     return objects
+
+
+def is_flux_system(*versions: Tree | None) -> bool:
+    """Return whether one of these versions of a repository seems to be Flux's source flux-system.
+
+    That is so if it installs Flux, or if it has a folder that an object takes from that source.
+    """
+    for tree in filter(None, versions):
+        for path in manifest_paths(tree):
+            content = content_of(tree, path)
+            if b"flux" not in content:
+                continue
+            for item in objects_in_file(tree, path):
+                paths = "sourceRef.name", "chart.spec.sourceRef.name"
+                uses_it = FLUX_SYSTEM_SOURCE in (text_at(item.spec, each) for each in paths)
+                folders = [each for each in declared_folders(item.spec) if each != ROOT]
+                if item.name.kind == "FluxInstance" or (
+                    uses_it and any(map(tree.is_folder, folders))
+                ):
+                    return True
+    return False
 
 
 def changed_charts(new: Tree, old: Tree) -> set[str]:

@@ -179,7 +179,7 @@ class Workstation:
             tree, folder, content, name, source
         )
         if build.gaps:  # some of its input, such as a remote resource, could not be read
-            raise OutOfReachError(build.gaps[0].why)
+            raise build.gaps[0].error
         with cleanup_on_signals():
             return [item.value for item in build.objects(self.downloads)]
 

@@ -13,7 +13,7 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.diagnosis.rows.effects import HEADINGS, EffectTable
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.output.reports.cards.card import WhatToDo
-from kschedx.output.reports.cards.check import group_similar_notes, problem_card, summarize_notes
+from kschedx.output.reports.cards.check import group_similar_notes, problem_card, summary_card
 from kschedx.output.reports.check import CheckReport, Problem
 
 _MARKDOWN_CHARACTER: Final = lazy_compile(r"([\\`*_{}\[\]#!|~])")
@@ -59,7 +59,9 @@ def _cards_within_limit(groups: Sequence[Sequence[Problem]]) -> Iterator[str]:
     for index, group in enumerate(groups[:MAX_PROBLEMS]):
         first = group[0]
         if len(group) > 1:
-            card = f"`{first.severity}[{first.rule}]` {_escape(summarize_notes(group))}"
+            summary = summary_card(group)
+            line = f"`{first.severity}[{first.rule}]` {_escape(summary.verdict)}"
+            card = "\n".join((line, *_row_bullets(summary.rows)))
         else:
             card = "\n\n".join(filter(None, _card_blocks(first, is_open=index < _MAX_OPEN_CARDS)))
         length += len(card)

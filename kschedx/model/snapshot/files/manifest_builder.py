@@ -8,7 +8,7 @@ are refused. And the fields that only a server can set, such as `status`, are dr
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Any
+from typing import Any, Final
 
 import msgspec
 
@@ -37,6 +37,12 @@ from kschedx.model.snapshot.files.unrendered import VARIABLE
 from kschedx.model.snapshot.kinds import KINDS_WITH_FULL_TEMPLATE, OTHER_APPLIED_KINDS, Kind
 from kschedx.model.snapshot.snapshot import Original, Source, decode_original
 
+RENDER_IT_YOURSELF: Final = (
+    "render it with your own tools, and pipe the result into kschedx check -"
+)
+"""The remedy for any input that kschedx cannot render, if there is no better one."""
+DECRYPT_IT_YOURSELF: Final = "decrypt it, and pipe the result into kschedx check -"
+
 
 class SkippedInput(Record):
     """An object or file that would create pods but was skipped, with the reason."""
@@ -46,6 +52,8 @@ class SkippedInput(Record):
     name: str
     source: Source
     why: str
+    remedy: str = RENDER_IT_YOURSELF
+    """What the user can do to get it checked."""
     arguments: tuple[str, ...] = ()
     """The command with which the user can render the input, if kschedx does not run it itself."""
 
@@ -172,8 +180,9 @@ class ManifestBuilder(SnapshotBuilder):
                 hint="if this is a patch, check what kustomize build prints",
             )
         why = f"it is a patch or incomplete: {missing}"
+        remedy = "check the kustomization that applies it, or complete the manifest"
         self.patches.append(
-            SkippedInput(kind, item.namespace or self._namespace, item.name, source, why)
+            SkippedInput(kind, item.namespace or self._namespace, item.name, source, why, remedy)
         )
 
 

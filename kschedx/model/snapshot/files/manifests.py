@@ -39,6 +39,8 @@ from kschedx.model.snapshot.files.hooks import Hook, HookRules
 from kschedx.model.snapshot.files.limits import DEFAULT_MAX_BYTES
 from kschedx.model.snapshot.files.manifest import Manifest, ManifestKey
 from kschedx.model.snapshot.files.manifest_builder import (
+    DECRYPT_IT_YOURSELF,
+    RENDER_IT_YOURSELF,
     ManifestBuilder,
     SkippedInput,
     strip_server_fields,
@@ -46,6 +48,7 @@ from kschedx.model.snapshot.files.manifest_builder import (
 from kschedx.model.snapshot.files.old_versions import to_current_version
 from kschedx.model.snapshot.files.other_resources import OtherResource, ReplicaRange
 from kschedx.model.snapshot.files.sources import (
+    ENCRYPTED,
     STDIN_NAME,
     Document,
     IsExcluded,
@@ -335,7 +338,9 @@ def manifests_of(
     unread: list[SkippedInput] = []
     for document in files:
         if document.skip_reason:
-            unread.append(_unread_file(document, document.skip_reason))
+            is_encrypted_file = document.skip_reason == ENCRYPTED  # the others are links
+            remedy = DECRYPT_IT_YOURSELF if is_encrypted_file else "replace the link by its file"
+            unread.append(_unread_file(document, document.skip_reason, remedy))
         elif skip_others:
             # Treat the file like one that was found in a folder, where anything may occur.
             discovered = replace(document, discovered=True)
@@ -356,12 +361,12 @@ def manifests_of(
         notes = (*notes, printable(f"skipped files that are not plain manifests: {names}"))
     for document in skipped:
         if mentions_kind_with_pods(document.content) or _needs_variables(document):
-            unread.append(_unread_file(document, "it must be rendered first"))
+            unread.append(_unread_file(document, "it must be rendered first", RENDER_IT_YOURSELF))
     return replace(manifests, notes=notes, unread=(*manifests.unread, *unread))
 
 
-def _unread_file(document: Document, why: str) -> SkippedInput:
-    return SkippedInput("file", "", document.name, Source(document.name, 1, 1), why)
+def _unread_file(document: Document, why: str, remedy: str) -> SkippedInput:
+    return SkippedInput("file", "", document.name, Source(document.name, 1, 1), why, remedy)
 
 
 def mentions_kind_with_pods(text: bytes) -> bool:
@@ -480,7 +485,7 @@ def _build_manifests(
         unread=(
             *builder.patches,
             *(
-                SkippedInput("part of file", "", source.file, source, why)
+                SkippedInput("part of file", "", source.file, source, why, "check that file alone")
                 for source, why in replaced
             ),
         ),

@@ -26,7 +26,11 @@ from kschedx.output.render.text.card import (
     write_footer,
 )
 from kschedx.output.render.text.page import PIPE_WIDTH, Page, Style, wrap
-from kschedx.output.reports.cards.check import group_similar_notes, problem_card, summarize_notes
+from kschedx.output.reports.cards.check import (
+    group_similar_notes,
+    problem_card,
+    summary_card,
+)
 from kschedx.output.reports.check import Affected, CheckReport, Coverage, Problem
 
 _MIN_GUTTER: Final = 2
@@ -67,7 +71,9 @@ def _write_problems(page: Page, problems: Iterable[Problem]) -> None:
     )
     for group in groups:
         if len(group) > 1:
-            _write_headline(page, group[0], summarize_notes(group))
+            card = summary_card(group)
+            _write_headline(page, group[0], card.verdict)
+            write_below_verdict(page, card)
         else:
             _write_problem(page, group[0])
         page.blank_line()

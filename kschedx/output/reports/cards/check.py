@@ -10,6 +10,7 @@ from typing import Final
 
 from kschedx.advice.fixes import Fixes
 from kschedx.base.words import join_few_names
+from kschedx.diagnosis.rows.row import Label
 from kschedx.findings.findings import Severity
 from kschedx.output.reports.cards.card import Card, Tone, WhatToDo
 from kschedx.output.reports.check import Problem
@@ -23,6 +24,7 @@ _TONES: Final = {
 
 _MIN_NOTES_IN_SUMMARY: Final = 3
 """The smallest number of similar notes that are summed up in one line."""
+_MAX_REMEDIES_IN_SUMMARY: Final = 3
 
 
 def group_similar_notes(problems: Iterable[Problem]) -> Iterator[Sequence[Problem]]:
@@ -46,11 +48,16 @@ def group_similar_notes(problems: Iterable[Problem]) -> Iterator[Sequence[Proble
             yield from ([problem] for problem in group)
 
 
-def summarize_notes(notes: Sequence[Problem]) -> str:
-    """Return one line for similar notes: the first one's message, and the others' objects."""
+def summary_card(notes: Sequence[Problem]) -> Card:
+    """Return one card for similar notes: the first message, the other objects, and the remedies."""
     first, *others = notes
     names = join_few_names(list(dict.fromkeys(note.objects_text for note in others)))
-    return f"{first.message}. {len(others)} more notes like it: {names}"
+    remedies = dict.fromkeys(row for note in notes for row in note.rows if row.label is Label.FIX)
+    return Card(
+        verdict=f"{first.message}. {len(others)} more notes like it: {names}",
+        tone=Tone.NEUTRAL,
+        rows=tuple(remedies)[:_MAX_REMEDIES_IN_SUMMARY],
+    )
 
 
 def problem_card(problem: Problem) -> Card:
