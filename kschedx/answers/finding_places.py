@@ -111,9 +111,14 @@ class FindingPlaces:
         )
 
     def _find_parent_key(self, place: FilePlace, address: Address) -> FilePlace:
-        """Return the nearest line above `place` with the last key of `address`; else `place`."""
+        """Return the nearest line above `place` with the last key of `address`; else `place`.
+
+        For the item of a list, that is the line with its dash.
+        """
         text_above = self._origins.file_text(place.file, _NO_EDITS)[: place.start]
-        matches = list(re.finditer(rf"(?m)^[ -]*{re.escape(str(address[-1]))}:", text_above))
+        last = address[-1]
+        key = r" *- \w+" if isinstance(last, int) else rf"[ -]*{re.escape(last)}"
+        matches = list(re.finditer(rf"(?m)^{key}:", text_above))
         if not matches:
             return place
         nearest = matches[-1]

@@ -64,6 +64,7 @@ from kschedx.model.snapshot.snapshot import Source
 
 SurroundingObjects = Sequence[tuple[Build, Item]]
 """Objects of unchanged builds, which are added as context to the new manifests and to the base."""
+_DEFINE_VARIABLE: Final = "set the variable in postBuild.substitute, or in a ConfigMap in git"
 _CORRECT_ERROR: Final = "correct that error"
 
 
@@ -375,9 +376,10 @@ class ManifestReader:
             # checked in spite of that, and only a part of it is reported as not checked.
             if item.doubt and (item.is_known or not is_declaration):
                 kind = f"part of {item.name.kind}" if item.is_known else item.name.kind
-                problems.append(
-                    SkippedInput(kind, item.name.namespace, item.name.name, source, item.doubt)
-                )
+                # Only a variable of Flux leaves a doubt about an object that is known.
+                remedy = _DEFINE_VARIABLE if item.is_known else RENDER_IT_YOURSELF
+                name = item.name._replace(kind=kind)
+                problems.append(SkippedInput(*name, source, item.doubt, remedy))
             if is_declaration or not item.is_known:
                 continue
             text = as_json(item.value)
@@ -395,7 +397,9 @@ class ManifestReader:
             if error is None:
                 yield document
             elif error.code == "template-not-rendered" or VARIABLE.search(text.decode()):
-                problems.append(SkippedInput(*item.name, source, UNKNOWN_VARIABLE))
+                problems.append(
+                    SkippedInput(*item.name, source, UNKNOWN_VARIABLE, _DEFINE_VARIABLE)
+                )
             elif error.code == "incomplete-manifest" and _is_partial_apply(item):
                 why = "it is applied server-side, to an object that the repository does not show"
                 remedy = "check the manifest of the whole object"

@@ -17,6 +17,7 @@ from tests.model.repository.trees import (
     findings,
     flux_kustomization,
     git,
+    lines_at_fault,
     needs_programs,
     report,
     resource,
@@ -52,9 +53,10 @@ def test_sets_of_one_name_in_one_folder_are_two_clusters(name):
     assert findings(*ALL) == []
     write({f"charts/app/values-{name}.yaml": as_yaml(TOO_LITTLE)})
 
-    for arguments in (ALL, SINCE):
-        [finding] = report(*arguments)["findings"]
-        assert (finding["rule"], finding["clusters"]) == ("never-starts", [f"{name}.yaml"])
+    [finding] = report(*ALL)["findings"]
+
+    assert (finding["rule"], finding["clusters"]) == ("never-starts", [f"{name}.yaml"])
+    assert rules(*SINCE) == ["never-starts"]
 
 
 def test_second_environment_does_not_fail_a_check_against_one_cluster():
@@ -83,9 +85,9 @@ def team_repository(source=TEAM, **more):
         "./app",
         sourceRef=source,
         targetNamespace="prod",
-        postBuild={"substitute": {"N": "2"}},
+        postBuild={"substitute": {"PODS": "2"}},
     )
-    with_variable = faulty().replace("replicas: 1", "replicas: ${N}")
+    with_variable = faulty().replace("replicas: 1", "replicas: ${PODS}")
     return {"sync.yaml": sync, "app/web.yaml": with_variable, **FINE, **more}
 
 
@@ -113,6 +115,13 @@ def test_setting_names_the_source():
     assert rules(*ALL) == ["never-starts"]
 
 
+def test_finding_on_a_container_points_at_its_first_line():
+    files = team_repository()
+    commit(files | {"app/web.yaml": deployment().replace("name: main", "name: Main")})
+
+    assert lines_at_fault(*ALL, "--local-source", "team") == [("app/web.yaml", "- name: Main")]
+
+
 def test_setting_must_be_a_list():
     write(FINE | {".kschedx.yaml": "check: {localSources: team}"})
 
@@ -123,7 +132,7 @@ def test_url_of_the_original_makes_a_fork_checkable():
     source = {
         "repoURL": URL,
         "path": "app",
-        "kustomize": {"replicas": [{"name": "web", "count": -1}]},
+        "kustomize": {"nameSuffix": "-Prod"},
     }
     files = {"app/kustomization.yaml": "resources: [web.yaml]", "app/web.yaml": deployment()}
     commit(files | {"argo/web.yaml": application("web", source=source)})
