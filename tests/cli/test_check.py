@@ -97,6 +97,53 @@ def test_junit_validates(
     assert ElementTree.fromstring(out).get("failures") == failures
 
 
+def test_sarif_doubles_the_braces_of_a_message(
+    here: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    (here / "ssd.yaml").write_text(workload("Deployment", "x", 1, "1", nodeSelector={"a": "b"}))
+
+    _, out, _ = ask(capsys, "ssd.yaml", "-o", "sarif")
+    (result,) = json.loads(out)["runs"][0]["results"]
+
+    assert "nodeSelector: {{a: b}}" in result["message"]["text"]
+
+
+@pytest.mark.parametrize(
+    ("options", "outcome", "skipped"),
+    [
+        ((), "skipped", "1"),
+        (("--disable", "not-checked"), "skipped", "1"),
+        (("--fail-on", "not-checked"), "failure", "0"),
+    ],
+)
+def test_junit_does_not_pass_an_object_that_is_not_checked(
+    options: tuple[str, ...],
+    outcome: str,
+    skipped: str,
+    here: Path,
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    _, out, _ = ask(capsys, "broken.yaml", "-o", "junit", *options)
+    xmlschema.XMLSchema(str(SCHEMAS / "junit-10.xsd")).validate(out)
+    (suite,) = ElementTree.fromstring(out)
+    (case,) = suite.findall("testcase[@name='Deployment prod/z']")
+
+    assert [child.tag for child in case if child.tag != "system-out"] == [outcome]
+    assert "is not checked" in case[0].attrib["message"]
+    assert suite.get("skipped") == skipped
+
+
+def test_github_annotates_a_note_that_fails_the_check_as_an_error(
+    here: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    (here / "other.yaml").write_text(workload("Deployment", "z", 1, "1", schedulerName="other"))
+
+    code, out, _ = ask(capsys, "other.yaml", "-o", "github", "--fail-on", "not-checked")
+
+    assert code == 1
+    assert [line.split()[0] for line in out.splitlines() if line.startswith("::")] == ["::error"]
+
+
 def test_json_matches_its_schema(here: Path, capsys: pytest.CaptureFixture[str]) -> None:
     _, out, _ = ask(capsys, "broken.yaml", "-o", "json")
 

@@ -34,13 +34,16 @@ def _lines(report: CheckReport, marks: Sequence[str]) -> Iterator[str]:
     for mark in marks:
         yield f"::notice title=what-if::{_escape_data(mark)}"
     for finding in report.findings:
-        yield _command(finding, marks)
+        yield _command(finding, marks, fails=report.fails(finding))
     for text in (report.message, *report.omission_notes, *report.notes):
         yield " ".join(text.split())  # each text becomes a single log line
 
 
-def _command(finding: Finding, marks: Sequence[str]) -> str:
-    """Return the workflow command for a finding, with its file and line if they are known."""
+def _command(finding: Finding, marks: Sequence[str], *, fails: bool) -> str:
+    """Return the workflow command for a finding, with its file and line if they are known.
+
+    A finding that `fails` the check is an error, so that a failed job shows what has failed it.
+    """
     properties = {"title": f"{finding.rule}: {finding.object}"}
     place = finding.points_at
     if place is not None:
@@ -52,7 +55,8 @@ def _command(finding: Finding, marks: Sequence[str]) -> str:
         f"{name}={_escape_property(properties[name])}" for name in sorted(properties)
     )
     message = _escape_data("\n".join((*finding.lines, *marks)))
-    return f"::{_COMMANDS[finding.severity]} {options}::{message}"
+    severity = Severity.ERROR if fails else finding.severity
+    return f"::{_COMMANDS[severity]} {options}::{message}"
 
 
 def _escape_data(text: str) -> str:

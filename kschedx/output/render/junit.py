@@ -11,6 +11,7 @@ from xml.etree import ElementTree
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.findings.findings import Finding
+from kschedx.findings.rules import NOT_CHECKED
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.snapshot import Source
 from kschedx.output.reports.assumed_cluster import AssumedCluster
@@ -23,6 +24,7 @@ _INVALID_IN_XML: Final = lazy_compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U0001000
 def render_junit(report: CheckReport, what_if: AssumedCluster | None = None) -> str:
     """Render one test case per object. Each finding that fails the check is a failure.
 
+    The case of an object that was not fully checked is skipped, unless it fails.
     `what_if` has the changes of the cluster that the report assumes; None for the real cluster.
     """
     # An object without findings gets a test case too, which passes.
@@ -31,13 +33,16 @@ def render_junit(report: CheckReport, what_if: AssumedCluster | None = None) -> 
     for finding in report.findings:
         by_object.setdefault(finding.object, []).append(finding)
         places.setdefault(finding.object, finding.place)
+    for name in report.not_checked:  # a baseline or --disable may hide its finding
+        by_object.setdefault(name, [])
     cases = [
-        _test_case(report, name, places[name], findings) for name, findings in by_object.items()
+        _test_case(report, name, places.get(name), findings) for name, findings in by_object.items()
     ]
     failures = str(len(report.failing_findings))
     counts = {"tests": str(len(cases)), "failures": failures, "errors": "0"}
     suites = ElementTree.Element("testsuites", {"name": "kschedx check", **counts})
     suite = ElementTree.SubElement(suites, "testsuite", {"name": "kschedx", **counts})
+    suite.set("skipped", str(sum(case.find("skipped") is not None for case in cases)))
     if what_if is not None:
         _mark_as_what_if(suite, cases, _xml_safe(what_if.message))
     suite.extend(cases)
@@ -75,9 +80,20 @@ def _test_case(
             output_lines.append(
                 f"{finding.severity.value} {finding.rule}: {_describe_finding(finding)}"
             )
+    # GitLab drops the output of a passed case, so the output alone would not tell anybody.
+    if case.find("failure") is None and (reason := _why_not_checked(report, name, findings)):
+        ElementTree.SubElement(case, "skipped", {"message": _xml_safe(reason)})
     if output_lines:
         ElementTree.SubElement(case, "system-out").text = _xml_safe("\n".join(output_lines))
     return case
+
+
+def _why_not_checked(report: CheckReport, name: ObjectName, findings: Sequence[Finding]) -> str:
+    """Return a sentence on what is not checked of an object; empty if all of it is checked."""
+    for finding in findings:
+        if finding.rule == NOT_CHECKED:
+            return finding.message
+    return f"{name} is not checked" if name in report.not_checked else ""
 
 
 def _describe_finding(finding: Finding) -> str:

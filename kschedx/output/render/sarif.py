@@ -6,6 +6,7 @@ its line in the manifests.
 Upstream: OASIS Static Analysis Results Interchange Format 2.1.0.
 """
 
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, Final
 from urllib.parse import quote
@@ -30,8 +31,10 @@ def render_sarif(report: CheckReport, version: str, what_if: AssumedCluster | No
 
     `what_if` has the changes of the cluster that the report assumes; None for the real cluster.
     """
-    results = [_result(finding) for finding in report.findings]
-    notifications = [{"level": "note", "message": {"text": text}} for text in report.notes]
+    # Code scanning tools show each result alone, without the notifications of its run.
+    marks = () if what_if is None else (what_if.message,)
+    results = [_result(finding, marks) for finding in report.findings]
+    notifications = [{"level": "note", "message": _message(text)} for text in report.notes]
     run: dict[str, Any] = {
         "tool": {
             "driver": {
@@ -51,30 +54,33 @@ def render_sarif(report: CheckReport, version: str, what_if: AssumedCluster | No
     }
     if what_if is not None:
         run["properties"] = {"whatIf": what_if.message}
-        notifications.insert(0, {"level": "warning", "message": {"text": what_if.message}})
-        # Code scanning tools show each result alone, without the notifications of its run.
-        for result in results:
-            result["message"]["text"] += f"\n{what_if.message}"
+        notifications.insert(0, {"level": "warning", "message": _message(what_if.message)})
     log = {"$schema": SCHEMA, "version": "2.1.0", "runs": [run]}
     return msgspec.json.format(msgspec.json.encode(log), indent=2).decode() + "\n"
+
+
+def _message(text: str) -> dict[str, str]:
+    """Return a SARIF message. Braces are doubled, because single ones mark a placeholder."""
+    return {"text": text.replace("{", "{{").replace("}", "}}")}
 
 
 def _rule(rule: CheckRule) -> dict[str, Any]:
     return {
         "id": rule.code,
         "name": "".join(part.capitalize() for part in rule.code.split("-")),
-        "shortDescription": {"text": rule.summary},
+        "shortDescription": _message(rule.summary),
         "defaultConfiguration": {"level": rule.severity.value},
         "properties": {"tags": ["kubernetes", "scheduling"], "precision": "very-high"},
     }
 
 
-def _result(finding: Finding) -> dict[str, Any]:
+def _result(finding: Finding, marks: Sequence[str]) -> dict[str, Any]:
+    """Return the SARIF result of a finding. Each of the `marks` is a last line of its message."""
     return {
         "ruleId": finding.rule,
         "ruleIndex": _RULE_INDEXES[finding.rule],
         "level": finding.severity.value,
-        "message": {"text": "\n".join(finding.lines)},
+        "message": _message("\n".join((*finding.lines, *marks))),
         "locations": [_location(finding, finding.points_at)],
         # With the fingerprint, a code scanning tool can recognize the finding in a later run.
         "partialFingerprints": {"kschedxFinding/v1": finding.fingerprint},
