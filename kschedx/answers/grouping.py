@@ -8,7 +8,7 @@ decide about it.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator
 from typing import Final
 
 from kschedx.answers.replay import AllReplays, ExplainedPod
@@ -33,14 +33,19 @@ _MISSING_RIGHTS_NOTE: Final = (
 )
 
 
-def grouped_report(replays: AllReplays, explained: list[tuple[Pod, ExplainedPod]]) -> WhyReport:
+def grouped_report(
+    replays: AllReplays, explained: list[tuple[Pod, ExplainedPod]], outdated: Container[str] = ()
+) -> WhyReport:
     """Build the report of the `why` command.
 
     Pods that are Pending for the same reasons form one group. The worst group comes first.
+    `outdated` has the keys of the pods of older revisions, which come last in their group.
     """
+    groups = group_by_reasons(explained)
+    for members in groups:
+        members.sort(key=lambda member: member[0].key in outdated)
     explanations = sorted(
-        (_merge_explanations(members, replays.snapshot) for members in group_by_reasons(explained)),
-        key=_worst_first,
+        (_merge_explanations(members, replays.snapshot) for members in groups), key=_worst_first
     )
     notes = list(dict.fromkeys(_sampling_notes(explained)))
     if explained and Node.__name__ in replays.snapshot.unread:

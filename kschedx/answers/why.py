@@ -68,6 +68,7 @@ from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.cluster.dead_nodes import DeadNodes
 from kschedx.model.cluster.workload import jobs_of
+from kschedx.model.cluster.workload_progress import outdated_pod_keys
 from kschedx.model.snapshot.bare_names import BARE_KINDS
 from kschedx.model.snapshot.kinds import KUEUE
 from kschedx.model.snapshot.other_objects import with_full_kind
@@ -417,13 +418,19 @@ def _explain_workload(
     """Explain the state of a workload, or of any other object with pods, and its Pending pods."""
     subject = subject_for(item, replays.snapshot, replays.setup.server)
     explainer = _Explainer(replays, question)
-    report = grouped_report(replays, explainer.explain_all(subject.pods))
+    # The current revision is the one to repair, so one of its pods must be explained in full.
+    pending = [pod for pod in subject.pods if pod.pending]
+    outdated = outdated_pod_keys(subject.item, pending, replays.snapshot)
+    explained = explainer.explain_all(pod for pod in pending if pod.key not in outdated)
+    if outdated:
+        explained += explainer.explain_all(pod for pod in pending if pod.key in outdated)
+    report = grouped_report(replays, explained, outdated)
     workload, investigation = investigate_subject(subject, replays)
     state = subject.state
     name = f"{state.namespace}/{state.name}".lstrip("/")
     report = replace(
         report,
-        explanations=sort_template_faults_first(report.explanations, subject.pods),
+        explanations=sort_template_faults_first(report.explanations, subject.pods, outdated),
         rejected=rejected_pods(subject.pods, replays.snapshot),
         asked=f"{state.kind} {name}",
         workload=workload,

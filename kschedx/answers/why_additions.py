@@ -8,7 +8,7 @@ is one labelled line of the answer.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from typing import Final
 
 from kschedx.answers.replay import AllReplays
@@ -166,23 +166,23 @@ def add_sibling_count(report: WhyReport, pod: Pod, replays: AllReplays) -> WhyRe
 
 
 def sort_template_faults_first(
-    explanations: Sequence[Explanation], pods: Sequence[Pod]
+    explanations: Sequence[Explanation], pods: Sequence[Pod], outdated: Container[str]
 ) -> tuple[Explanation, ...]:
     """Move the explanations to the front that show a fault in the pod template, like a bad image.
 
     Finding a node for the other pods would not help, because they would not start either. The
-    template is not at fault if another of the `pods` has the same revision and is Ready.
+    template is not at fault if another of the `pods` has the same revision and is Ready. A fault of
+    the `outdated` pods comes last instead, because their template has been replaced already.
     """
     working_revisions = {_revision_of(pod) for pod in pods if pod.ready}
     suspect_keys = {pod.key for pod in pods if _revision_of(pod) not in working_revisions}
 
-    def is_template_fault(explanation: Explanation) -> bool:
-        return (
-            explanation.diagnosis.code in _TEMPLATE_FAULT_CODES
-            and explanation.pod.key in suspect_keys
-        )
+    def order(explanation: Explanation) -> tuple[bool, bool]:
+        key = explanation.pod.key
+        is_fault = explanation.diagnosis.code in _TEMPLATE_FAULT_CODES
+        return is_fault and key in outdated, not (is_fault and key in suspect_keys)
 
-    return tuple(sorted(explanations, key=is_template_fault, reverse=True))
+    return tuple(sorted(explanations, key=order))
 
 
 def _revision_of(pod: Pod) -> tuple[str, str]:
