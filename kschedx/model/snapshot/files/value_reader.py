@@ -16,6 +16,7 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.model.snapshot.files.builder import SnapshotBuilder
 from kschedx.model.snapshot.files.cluster_info import refuse_old_dump
 from kschedx.model.snapshot.files.convert import as_kubectl_reads, was_stored
+from kschedx.model.snapshot.files.missing_kinds import infer_type
 from kschedx.model.snapshot.files.sources import Document
 from kschedx.model.snapshot.kinds import kind_of
 from kschedx.model.snapshot.snapshot import Source
@@ -128,6 +129,8 @@ class ValueReader:
 
         api_version = _string_or_empty(value.get("apiVersion")) or api_version
         kind = stated_kind or kind
+        if not (kind or api_version) and self._builder.reads_dumps:
+            api_version, kind = infer_type(value)
         if self._builder.add_table(api_version, kind, value, self._source(value)):
             return
         known_kind = kind_of(api_version, kind)
