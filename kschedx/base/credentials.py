@@ -24,6 +24,8 @@ _VALUE: Final = r"""(?:\\?"[^"]*"|'[^']*'|\S+)"""
 """Matches a quoted string or a single word."""
 _NESTED_ERROR: Final = r"(?:unexpected|failed|error|context|Get|Post|secrets?|serviceaccounts?) "
 """Matches the start of the error that follows a phrase such as "failed to fetch token: "."""
+_TOPOLOGY_KEY: Final = r"(?:(?<=topology spread, )|(?<=affinity, ))key="
+"""Matches the label in Karpenter's message about a spread rule or an affinity. It is no secret."""
 _TOKEN_PREFIXES: Final = (
     r"xox[a-z]-|xapp-\d-|gl(?:pat|dt|rt|ptt|cbt|ffct|ft|imt|oas|soat|agent)-|glc_|GR1348941|AIza|"
     r"sha256~|hv[sb]\.|[sr]k_(?:live|test|prod)_|sk-ant-|dp\.pt\.|dt0c01\.|sq0...-|PMAK-|HRKU-|"
@@ -70,7 +72,7 @@ _PATTERNS: Final = (
     r"(://)[^\s/]*(?=@)",
     r"""(\w\?)[^\s"']*=[^\s"']*""",
     # A value after a telling name: `token=x`, `"token": x`, `--token x` and `api-key: x`.
-    rf"""(?i)({_SECRET_WORD}\w{{0,8}}(?:["']? ?=>| ?=) ?){_VALUE}""",
+    rf"""(?i)(?!{_TOPOLOGY_KEY})({_SECRET_WORD}\w{{0,8}}(?:["']? ?=>| ?=) ?){_VALUE}""",
     rf"""(?i)({_SECRET_WORD}\\?["']: ?|{_SECRET_WORD}:(?! )|pass(?:word|wd|phrase): ){_VALUE}""",
     rf"(?i)(--[\w-]{{0,30}}{_SECRET_WORD} ){_VALUE}",
     rf"(?i)((?:(?:api[-_]?|\bx-(?:[a-z]+-)?)key|secret|token):\s{{1,5}})(?!{_NESTED_ERROR}){_VALUE}",

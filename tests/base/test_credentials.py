@@ -130,6 +130,7 @@ def test_name_stays_readable(name):
         "token 'hunter2' is invalid",
         'the API key is "hunter2"',
         "the password is hunter2",
+        "mount failed, key=hunter2",
         'env DB_PASSWORD has value "hunter2"',
         'env[API_TOKEN]: Invalid value: "hunter2"',
         '{"name":"DB_PASSWORD","value":"hunter2"}',
@@ -146,7 +147,13 @@ def test_value_after_the_name_of_a_credential_is_hidden(message):
 
 @pytest.mark.parametrize(
     "message",
-    ['secret "db" not found', "the password is wrong", 'tolerations[0].key: Invalid value: "a b"'],
+    [
+        'secret "db" not found',
+        "the password is wrong",
+        'tolerations[0].key: Invalid value: "a b"',
+        "unsatisfiable topology constraint for topology spread, key=rack (counts = a: 2)",
+        "unsatisfiable topology constraint for pod anti-affinity, key=example.com/rack",
+    ],
 )
 def test_message_without_a_credential_stays_whole(message):
     assert without_credentials(message) == message
