@@ -152,15 +152,18 @@ def _state_shown_by_input(evidence: Evidence, _: Any) -> Hashable:
     in the pod's Warnings.
     """
     from kschedx.diagnosis.explain.diagnoses.scheduler.not_replayed import shown_state
+    from kschedx.diagnosis.explain.diagnoses.scheduler.shown_states import StateKind
 
     pod = evidence.pod
     shown = shown_state(evidence)
+    recorded = recorded_message(pod)
+    if shown and shown.kind in (StateKind.NODE_ANNOUNCED, StateKind.NO_NODE_ADDED):
+        return shown.reason, recorded and recorded.reasons  # each pod has an event of its own
     if shown and (origin := shown.origin):
         object_shown = (
             pod.status.nominated_node_name if origin.kind == Pod.kind_name else origin.name
         )
         return origin.field, object_shown
-    recorded = recorded_message(pod)
     events = events_of(evidence.snapshot, pod) if pod.spec.node_name else ()
     return recorded and recorded.reasons, frozenset(
         event.reason for event in events if event.warning

@@ -28,6 +28,8 @@ BIND_TIMEOUT_REASON: Final = (
     "(?:context deadline exceeded|timed out waiting for the condition)"
 )
 """The form of `PRE_BIND_REASON` in which the scheduler gave up waiting for the volume."""
+PORT_CONFLICT_REASON: Final = "node(s) didn't have free ports for the requested pod ports"
+"""The whole reason, and no regular expression, for nodes on which a host port is taken."""
 CORDON_REASON: Final = r"were unschedulable|node\.kubernetes\.io/unschedulable"
 CONTROL_PLANE_REASON: Final = rf"taint \{{({'|'.join(CONTROL_PLANE)}):"
 _VOLUME_REASON: Final = r"volume node affinity|PersistentVolume's node affinity|volume zone"
@@ -126,10 +128,18 @@ USUAL_ADVICE: Final = (
         "Node Affinity",
     ),
     UsualAdvice(
-        r"pod group is not ready",
+        r"pod group is not ready(?!.* 1 minAvailable).* nodes are unavailable",
         "Make room for all pods of the group, or lower its minAvailable",
         "describe podgroups",
         "Min Member, and the events",
+    ),
+    # Without reasons of nodes, Volcano may not have let the group enter its queue at all.
+    UsualAdvice(
+        r"pod group is not ready",
+        "Check that the group's queue has enough quota left, and that the nodes have room",
+        "describe podgroups",
+        'its Queue, and events such as "queue resource quota insufficient"',
+        only_reads=True,
     ),
     UsualAdvice(
         r"pod affinity rules",

@@ -204,6 +204,16 @@ MEANINGS: Final = (
     (r'could not find ResourceClaim "(\S+)"', r"ResourceClaim \1 does not exist", _DEVICES),
     (r'resourceclaim "(\S+)" is being deleted', r"ResourceClaim \1 is being deleted", _DEVICES),
     (
+        r"pod group is not ready, (?:.* )?1 minAvailable.*? \d+ Insufficient ([\w./-]*\w).*",
+        r"its pod group needs only one pod, but \1 is short",
+        "kubectl describe podgroups",
+    ),
+    (
+        r"pod group is not ready, (?:.* )?1 minAvailable.*",
+        "Volcano holds back its pod group, for which one pod is enough",
+        "kubectl describe podgroups",
+    ),
+    (
         r"pod group is not ready, .*?(\d+) minAvailable; Pending: (\d+) Schedulable.*?"
         r" 0/\d+ nodes are unavailable: \d+ Insufficient (\S+)",
         r"its pod group needs \1 pods at once, but only \2 fit, as \3 is short",
@@ -211,7 +221,7 @@ MEANINGS: Final = (
     ),
     (
         r"pod group is not ready, .*?(\d+) minAvailable.*",
-        r"its pod group needs \1 pods at once, and they do not all fit",
+        r"its pod group needs \1 pods at once, and Volcano cannot start that many",
         "kubectl describe podgroups",
     ),
     (rf".*{BIND_TIMEOUT_REASON}", "a node was chosen, but a claim got no volume in time", _CLAIMS),

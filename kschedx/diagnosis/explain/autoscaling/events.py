@@ -58,9 +58,9 @@ from kschedx.replay.autoscalers.scale_up import Obstacle, ScaleUp
 
 _JOIN_SECONDS: Final = 600
 """An instance that has not registered after this time is unlikely to do so."""
-_ADDING_REASONS: Final = (TRIGGERED_SCALE_UP, NOMINATED)
+ADDING_REASONS: Final = (TRIGGERED_SCALE_UP, NOMINATED)
 """The reasons of the events with which an autoscaler announces a node for a pod."""
-_FAILURE_REASONS: Final = (
+FAILURE_REASONS: Final = (
     "FailedScaleUp",
     "FailedToScaleUpGroup",
     "ScaleUpFailed",
@@ -111,14 +111,7 @@ def report_with_events(
     """
     pod = target_pools.pod
     cluster = target_pools.cluster
-    # The scheduler also sends FailedScheduling events, so check the sender of Karpenter's reasons.
-    events = [
-        event
-        for event in events_of(
-            cluster.snapshot, pod, *_ADDING_REASONS, *_FAILURE_REASONS, *_DECLINING_REASONS
-        )
-        if event.reason not in _KARPENTER_REASONS or event.component in KARPENTER_COMPONENTS
-    ]
+    events = autoscaler_events(pod, cluster)
     second_forecast = forecast.other if forecast else None  # of the cluster's second autoscaler
     if second_forecast and second_forecast.autoscaler == CLUSTER_AUTOSCALER:
         events = [
@@ -139,10 +132,21 @@ def report_with_events(
     report = _weigh_forecast_and_events(forecast, events, target_pools, waited or 0)
     events_read: tuple[Origin | None, ...] = ()
     if forecast and report.autoscaler == KARPENTER:
-        events_read = tuple(event.source for event in events if _autoscaler_of(event) == KARPENTER)
+        events_read = tuple(event.source for event in events if autoscaler_of(event) == KARPENTER)
     return replace(
         report, failure=_message_to_quote(report, events, cluster), events_read=events_read
     )
+
+
+def autoscaler_events(pod: Pod, cluster: ClusterView) -> list[ReportedMessage]:
+    """Return the events in which an autoscaler says what it does for the pod, the newest first."""
+    reasons = *ADDING_REASONS, *FAILURE_REASONS, *_DECLINING_REASONS
+    # The scheduler also sends FailedScheduling events, so check the sender of Karpenter's reasons.
+    return [
+        event
+        for event in events_of(cluster.snapshot, pod, *reasons)
+        if event.reason not in _KARPENTER_REASONS or event.component in KARPENTER_COMPONENTS
+    ]
 
 
 def _message_to_quote(
@@ -165,7 +169,7 @@ def _message_to_quote(
         for failure in node_group_failures(cluster.snapshot)
         if names_any_group(failure, group_names) or quota_figures(failure.text) in quota_errors
     ]
-    failures += [event for event in events if event.reason in _FAILURE_REASONS]
+    failures += [event for event in events if event.reason in FAILURE_REASONS]
     recent = (failure for failure in failures if not failure.is_stale(cluster.calendar))
     quotable = next((failure for failure in recent if failure.quote), None)
     # Prefer a message with the numbers of a quota, from an event or else from the status.
@@ -197,8 +201,8 @@ def _weigh_forecast_and_events(
     `events` are the autoscalers' events on the pod, the newest first. There is at least one.
     """
     cluster = target_pools.cluster
-    latest = _choose_event(events, forecast, cluster)
-    author = _autoscaler_of(latest)
+    latest = choose_event(events, forecast, cluster)
+    author = autoscaler_of(latest)
     event = _summarize_event(latest, forecast, cluster)
     is_node_starting = forecast and forecast.node and forecast.node.starting
     if event.adds and not is_node_starting:
@@ -236,20 +240,18 @@ def _weigh_forecast_and_events(
     return ScaleUpReport(replace(forecast, node=None, trouble=None, retries=retries), event)
 
 
-def _choose_event(
+def choose_event(
     events: Sequence[ReportedMessage], forecast: ScaleUp | None, cluster: ClusterView
 ) -> ReportedMessage:
     """Return the event that best shows what the autoscaler does now. `events` are newest first."""
     # With two autoscalers, one keeps declining the pods that the other one serves. So an
     # announcement wins if it is the newest event of its autoscaler.
-    newest_by_author = {_autoscaler_of(event): event for event in reversed(events)}
-    announcements = (
-        event for event in newest_by_author.values() if event.reason in _ADDING_REASONS
-    )
+    newest_by_author = {autoscaler_of(event): event for event in reversed(events)}
+    announcements = (event for event in newest_by_author.values() if event.reason in ADDING_REASONS)
     chosen = next(announcements, events[0])
     # If the event only says that a group is in backoff or not ready, a failure says why.
     if chosen.phrase(Meaning.BACKOFF, Meaning.GROUP_NOT_READY):
-        chosen = next((event for event in events if event.reason in _FAILURE_REASONS), chosen)
+        chosen = next((event for event in events if event.reason in FAILURE_REASONS), chosen)
     # An announced scale-up may have failed since.
     chosen = next(later_node_group_failures(chosen, cluster.snapshot), chosen)
     return _refused_launch(chosen, forecast, cluster) or chosen
@@ -321,7 +323,7 @@ def _is_about_other_pools(
     event: ReportedMessage, forecast: ScaleUp, target_pools: TargetPools
 ) -> bool:
     """Return whether the autoscaler's status shows that the event's groups do not suit the pod."""
-    if _autoscaler_of(event) != forecast.autoscaler or not forecast.knows_groups:
+    if autoscaler_of(event) != forecast.autoscaler or not forecast.knows_groups:
         return False
     return _may_mean_other_pools(
         _summarize_event(event, forecast, target_pools.cluster), forecast, target_pools
@@ -406,7 +408,7 @@ def _doubt_if_late(forecast: ScaleUp, cluster: ClusterView, waited: int) -> Scal
     return ScaleUpReport(replace(forecast, trouble=trouble), overdue=not node.starting)
 
 
-def _autoscaler_of(event: ReportedMessage) -> str:
+def autoscaler_of(event: ReportedMessage) -> str:
     """Return the name of the autoscaler that has sent the event."""
     return KARPENTER if event.reason in _KARPENTER_REASONS else CLUSTER_AUTOSCALER
 
@@ -419,7 +421,7 @@ def _summarize_event(
     The event is classified only by its `reason` field and by well-known phrases in its message,
     because a saved snapshot drops the rest of the message.
     """
-    if event.reason in _ADDING_REASONS:
+    if event.reason in ADDING_REASONS:
         return _summarize_announcement(event, cluster)
 
     # Each kind of mismatch stands for at least one group, even if the text has lost the numbers.
@@ -430,7 +432,7 @@ def _summarize_event(
     obstacle_phrases = [phrase for meaning in _OBSTACLES if (phrase := event.phrase(meaning))]
     main_meaning = obstacle_phrases[0].meaning if obstacle_phrases else None
     obstacle = _OBSTACLES[main_meaning] if main_meaning is not None else None
-    if event.reason in _FAILURE_REASONS:
+    if event.reason in FAILURE_REASONS:
         summary = "has failed to add a node"
         obstacle = obstacle or (
             Obstacle.NO_MACHINE if event.reason == NO_CAPACITY else Obstacle.FAULT
@@ -448,7 +450,7 @@ def _summarize_event(
     elif obstacle_phrases:
         quote = obstacle_phrases[0].text.replace('"', "'")
         message += f': its event says "{quote}"'
-    elif mismatch and _autoscaler_of(event) != KARPENTER:
+    elif mismatch and autoscaler_of(event) != KARPENTER:
         message += f": no node group suits the pod's {mismatch}"
         summary = f"has no pool that suits the pod's {mismatch}"
         event_to_quote = None
@@ -499,7 +501,7 @@ def _joined_node(event: ReportedMessage, cluster: ClusterView) -> str:
 
 def _without_other_pools(event: ReportedMessage, forecast: ScaleUp | None) -> ReportedMessage:
     """Return a declining event with only those reasons that may be about the pod's own pools."""
-    if _autoscaler_of(event) != KARPENTER:
+    if autoscaler_of(event) != KARPENTER:
         return _without_unsuitable_groups(event)
     return event if forecast is None else _without_other_node_pools(event, forecast)
 

@@ -34,6 +34,10 @@ _TOP_NODES: Final = lazy_compile(rb"NAME +CPU\(cores\) +CPU\(?%")
 """Matches the header of `kubectl top nodes`."""
 _CLUSTER_INFO_DUMP: Final = b"==== START logs for "
 """Marks the output of `kubectl cluster-info dump`, which never counts as pasted text."""
+_READABLE_TEXTS: Final = (
+    "-f reads YAML and JSON, the output of kubectl describe and kubectl get, events, "
+    "and messages of the scheduler or an autoscaler"
+)
 # Pasted text needs more memory than JSON, so each byte and each line counts as this many bytes
 # against the size limit.
 _COST_PER_BYTE: Final = 16
@@ -62,7 +66,7 @@ class DocumentReader:
             return
         try:
             read_document(document, self._builder)
-        except KschedxError:
+        except KschedxError as error:
             # Broken YAML or JSON must stay an error, and not be read as prose that happens to
             # quote a scheduler's message. JSON with pasted lines after it is pasted text, though.
             is_data = YAML_OR_JSON_START.match(content) and not (
@@ -72,6 +76,8 @@ class DocumentReader:
                 raise
             if not self._try_pasted_text(document):
                 _refuse_top_nodes(document)
+                if error.code in ("not-yaml", "not-an-object") and not error.hint:
+                    error.hint = _READABLE_TEXTS
                 raise
 
     def _try_pasted_text(self, document: Document) -> bool:

@@ -172,6 +172,7 @@ class PastedTexts:
             notes=(
                 self._summary(joined.nameless_dropped),
                 *self._notes,
+                *map(_describe_guess, sorted(joined.guessed_pods)),
                 *self._top_notes,
                 *snapshot.notes,
             ),
@@ -182,7 +183,7 @@ class PastedTexts:
         """Return the scraps without the error messages that the user's prose merely quotes.
 
         If the text has real rows of events, a message outside any row counts as such a quotation.
-        A message of the scheduler is always kept.
+        A message of the scheduler or of an autoscaler is always kept.
         """
         has_rows = any(scrap.events for scrap, _ in self._scraps if scrap.form != scraps.MESSAGE)
         if not has_rows:
@@ -190,7 +191,9 @@ class PastedTexts:
         return [
             (scrap, source)
             for scrap, source in self._scraps
-            if scrap.form != scraps.MESSAGE or scrap.events[0].reason == FAILED_SCHEDULING
+            if scrap.form != scraps.MESSAGE
+            or scrap.events[0].reason == FAILED_SCHEDULING
+            or scrap.events[0].source
         ]
 
     def _warn_of_lost_events(self, joined: Joiner) -> Iterator[str]:
@@ -339,16 +342,19 @@ class PastedTexts:
         if self._top_rows:
             phrases.append(f"{format_count(len(self._top_rows), 'row')} of kubectl top")
         # A message outside any row is stored as a scrap with one event.
-        message_reasons = [
-            scrap.events[0].reason for scrap, _ in self._scraps if scrap.form == scraps.MESSAGE
-        ]
-        event_count = sum(len(scrap.events) for scrap, _ in self._scraps) - len(message_reasons)
+        messages = [scrap.events[0] for scrap, _ in self._scraps if scrap.form == scraps.MESSAGE]
+        event_count = sum(len(scrap.events) for scrap, _ in self._scraps) - len(messages)
         if event_count:
             phrases.append(format_count(event_count, "event"))
-        if message_reasons:
-            whose = " of the scheduler" if set(message_reasons) == {FAILED_SCHEDULING} else ""
-            phrases.append(f"{format_count(len(message_reasons), 'message')}{whose}")
+        if messages:
+            senders = {(row.reason, row.source) for row in messages}
+            whose = " of the scheduler" if senders == {(FAILED_SCHEDULING, "")} else ""
+            phrases.append(f"{format_count(len(messages), 'message')}{whose}")
         return phrases
+
+
+def _describe_guess(pod: Key) -> str:
+    return printable(f"assuming that the text without a name is about the manifest of {pod.name}")
 
 
 def _describe_damage(problem: str, objects: list[tuple[str, list[str]]]) -> str:

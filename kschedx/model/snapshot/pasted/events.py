@@ -9,9 +9,12 @@ import re
 from collections import defaultdict
 from typing import Final, NamedTuple
 
+from kschedx.model.ecosystem.event_phrases import NOMINATED
 from kschedx.model.snapshot.pasted.sections import AGE, parse_age
 
 FAILED_SCHEDULING: Final = "FailedScheduling"
+_CLUSTER_AUTOSCALER: Final = "cluster-autoscaler"
+_KARPENTER: Final = "karpenter"
 
 # The patterns of single columns, from which those of whole rows are built.
 _LAST_SEEN: Final = (
@@ -70,16 +73,25 @@ _OTHER_MESSAGES: Final = {
     "ProvisioningFailed": r"[Ff]ailed to provision volume with StorageClass",
 }
 """Patterns of the starts of other well-known messages, by the reason of their events."""
-_ANY_MESSAGE: Final = re.compile(
-    "|".join(
-        f"(?P<{reason}>{start})"
-        for reason, start in {
-            FAILED_SCHEDULING: SCHEDULER_MESSAGE_START.pattern,
-            **_OTHER_MESSAGES,
-        }.items()
-    )
-)
-"""Pattern of the start of any well-known message. The matching group is named after the reason."""
+_AUTOSCALER_MESSAGES: Final = {
+    r"[Pp]od didn['\u2019]t trigger scale-up": ("Normal", "NotTriggerScaleUp", _CLUSTER_AUTOSCALER),
+    r"[Pp]od triggered scale-up": ("Normal", "TriggeredScaleUp", _CLUSTER_AUTOSCALER),
+    r"Node scale up in zones? .{1,200} failed": ("Warning", "FailedScaleUp", _CLUSTER_AUTOSCALER),
+    r"Pod should schedule on": ("Normal", NOMINATED, _KARPENTER),
+    (
+        r"Failed to schedule pod, (?!0/)|incompatible with (?:nodepool|provisioner) \\?\""
+        r"|all available instance types exceed limits|unsatisfiable topology constraint for "
+        r"|no instance type (?:satisfied resources|has enough resources|met the scheduling)"
+    ): ("Warning", FAILED_SCHEDULING, _KARPENTER),
+}
+"""Patterns of the starts of autoscalers' messages, each with its event's (type, reason, source)."""
+_EVENT_BY_MESSAGE: Final = {
+    SCHEDULER_MESSAGE_START.pattern: ("Warning", FAILED_SCHEDULING, ""),
+    **{start: ("Warning", reason, "") for reason, start in _OTHER_MESSAGES.items()},
+    **_AUTOSCALER_MESSAGES,
+}
+_ANY_MESSAGE: Final = re.compile("|".join(f"({start})" for start in _EVENT_BY_MESSAGE))
+"""Pattern of the start of any well-known message, with one group for each of them."""
 _SENTENCE: Final = r"(?:[^.\"`\\]|\\?\"[\w./-]{1,300}\\?\"|\.(?=[\w/]))*+\.{0,2}"
 """Pattern of one sentence. Quoted names, and dots inside a word, do not end it."""
 _WHOLE_MESSAGE: Final = re.compile(
@@ -144,14 +156,44 @@ def read_event(line: str) -> EventRow | None:
     )
 
 
-def find_message(line: str) -> tuple[str, int] | None:
+def find_message(line: str) -> EventRow | None:
     """Find a well-known message anywhere in a line; None if there is none.
 
-    Return the reason of the event that has such a message, and the index at which the message
-    starts.
+    Return the event that has such a message. Its `message` is the rest of the line. Its `source` is
+    set only for an autoscaler.
     """
     match = _ANY_MESSAGE.search(line)
-    return (match.lastgroup or "", match.start()) if match else None
+    if match is None or match.lastindex is None:
+        return None
+    event_type, reason, source = list(_EVENT_BY_MESSAGE.values())[match.lastindex - 1]
+    return EventRow(event_type, reason, line[match.start() :], source=source)
+
+
+def autoscaler_of_message(message: str) -> str:
+    """Return the autoscaler that writes such a message, as an event's source; empty if none."""
+    for start, (_, _, source) in _AUTOSCALER_MESSAGES.items():
+        if re.match(start, message):
+            return source
+    return ""
+
+
+def starts_own_message(line: str) -> bool:
+    """Return whether a line begins with an autoscaler's message, and is no wrapped part of one."""
+    text = line.lstrip()
+    # Karpenter's reasons are recognized alone too, but also follow one another in one message.
+    is_whole = text.startswith(("pod ", "Pod ", "Node ", "Failed "))
+    return is_whole and bool(autoscaler_of_message(text))
+
+
+def autoscaler_message(text: str, before: str) -> str:
+    """Return the autoscaler's message that starts the text, without the prose after a quotation.
+
+    `before` is the part of the line that precedes the text.
+    """
+    if before.endswith(('"', "'", "`")):
+        # The message has quotation marks too, but those are followed by a comma or a bracket.
+        text = re.split(rf"(?<![ =:,{{\\]){before[-1]}(?:[.?!]?(?: |$))", text, maxsplit=1)[0]
+    return text.replace("\N{RIGHT SINGLE QUOTATION MARK}", "'")
 
 
 def logged_pod(line: str) -> tuple[str, str] | None:

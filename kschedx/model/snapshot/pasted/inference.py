@@ -25,10 +25,11 @@ from kschedx.model.snapshot import kinds
 from kschedx.model.snapshot import unknown_fields as unknown
 from kschedx.model.snapshot.files.builder import SnapshotBuilder
 from kschedx.model.snapshot.pasted.described import FROM_RECENT_KUBECTL, NO_EVENTS, Draft, Key
-from kschedx.model.snapshot.pasted.events import FAILED_SCHEDULING, EventRow
+from kschedx.model.snapshot.pasted.events import FAILED_SCHEDULING, EventRow, autoscaler_of_message
 from kschedx.model.snapshot.pasted.layouts import CLAIM, USED_BY
 from kschedx.model.snapshot.pasted.sections import JsonFields, set_field, timestamp_before
 from kschedx.model.snapshot.pasted.subjects import (
+    REASONS_WITHOUT_NODE,
     node_of,
     oldest_first,
     shows_pending,
@@ -39,14 +40,6 @@ from kschedx.model.snapshot.snapshot import key_of
 Drafts = Mapping[Key, Draft]
 Events = Mapping[Key, Sequence[EventRow]]
 """The pasted events, by the object that they are about."""
-_SOURCE_BY_MESSAGE: Final = (
-    (r"Failed to schedule pod,|Pod should schedule on", "karpenter"),
-    (r"(?i)pod (?:didn't trigger|triggered) scale-up", "cluster-autoscaler"),
-)
-"""Patterns of messages, each with the only program that writes it.
-
-The table of `kubectl get events` does not name the reporting program.
-"""
 _PHASES: Final = ("Pending", "Running", "Succeeded", "Failed", "Unknown")
 _JOB_FAILURE_REASONS: Final = ("BackoffLimitExceeded", "DeadlineExceeded", "PodFailurePolicy")
 """The reasons of the events with which a Job fails for good."""
@@ -69,11 +62,8 @@ _MAX_PINNED: Final = 100
 
 def source_of(row: EventRow) -> str:
     """Return the program that reported the event; empty if it is unknown."""
-    if row.source:
-        return row.source
-    return next(
-        (program for pattern, program in _SOURCE_BY_MESSAGE if re.match(pattern, row.message)), ""
-    )
+    # The table of `kubectl get events` does not name the reporting program.
+    return row.source or autoscaler_of_message(row.message)
 
 
 def past_timestamps(draft: Draft, events: Sequence[EventRow]) -> Iterator[str | None]:
@@ -107,6 +97,7 @@ def complete_drafts(drafts: Drafts, events: Events) -> None:
     _drop_guessed_pending_phases(pods)
     _complete_templates(pods, drafts)
     _link_claims(pods, [draft for draft in drafts.values() if draft.kind == CLAIM], events)
+    _link_daemon_sets(pods, events)
     _pin_daemon_pods(pods, [draft for draft in drafts.values() if draft.kind == "Node"])
 
 
@@ -218,10 +209,19 @@ def _complete_phase(draft: Draft, events: Sequence[EventRow]) -> None:
         or any(container.get("ready") for container in containers)
         or (not states and "deletionTimestamp" in draft.metadata)
     )
+    is_guess = "phase" not in status
     status.setdefault("phase", "Running" if has_started else "Pending")
     surely_has_no_node = not has_node and unknown.NODE_NAME not in draft.unknown
-    if status["phase"] == "Pending" and (surely_has_no_node or shows_pending(events)):
+    if status["phase"] != "Pending":
+        return
+    if surely_has_no_node or shows_pending(events, has_node=has_node):
         draft.unknown.discard(unknown.PHASE)
+        return
+    # A nameless piece with a node and old events is what grep leaves of any pod that runs.
+    has_only_old_events = events and all(row.reason in REASONS_WITHOUT_NODE for row in events)
+    is_bare_piece = is_guess and not states and draft.key.name == unknown.UNNAMED
+    if is_bare_piece and has_node and has_only_old_events:
+        status["phase"] = "Unknown"
 
 
 def _complete_claim(draft: Draft, drafts: Drafts) -> None:
@@ -376,6 +376,22 @@ def _link_claims(pods: Sequence[Draft], claims: Sequence[Draft], events: Events)
         for key in pod_by_key.keys() & users:
             volume = {"name": name, "persistentVolumeClaim": {"claimName": name}}
             pod_by_key[key].spec.setdefault("volumes", []).append(volume)
+
+
+def _link_daemon_sets(pods: Iterable[Draft], events: Events) -> None:
+    """Give each pod without a known owner the DaemonSet whose event says that it has created it.
+
+    This owner matters for scheduling, because it ties the pod to one node.
+    """
+    creators: dict[tuple[str, str], str] = {}
+    for key, rows in events.items():
+        if key.kind == "DaemonSet":
+            creators |= {(key.namespace, row.message): key.name for row in rows}
+    for pod in pods:
+        _, namespace, name = pod.key
+        if not pod.owners and (creator := creators.get((namespace, f"Created pod: {name}"))):
+            owner = {"apiVersion": "apps/v1", "kind": "DaemonSet", "name": creator}
+            set_field(pod.value, unknown.OWNERS, [owner | {"controller": True}])
 
 
 def _pin_daemon_pods(pods: Iterable[Draft], nodes: Sequence[Draft]) -> None:

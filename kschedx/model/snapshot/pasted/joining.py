@@ -24,6 +24,7 @@ from kschedx.model.snapshot.pasted import scraps, subjects
 from kschedx.model.snapshot.pasted.described import LOST_INDENTATION, Draft, Key
 from kschedx.model.snapshot.pasted.events import EventRow
 from kschedx.model.snapshot.pasted.layouts import CLAIM
+from kschedx.model.snapshot.pasted.manifest_pods import contradicts
 from kschedx.model.snapshot.pasted.scraps import Scrap
 from kschedx.model.snapshot.snapshot import Source
 from kschedx.model.snapshot.unknown_fields import NO_NAME, UNNAMED
@@ -53,6 +54,8 @@ class Joiner:
         self.events: dict[Key, list[EventRow]] = {}
         self.nameless_dropped = 0
         """The number of nameless drafts that were dropped, because nothing shows their object."""
+        self.guessed_pods: set[Key] = set()
+        """The pods that a nameless scrap was given to only because the input has their manifest."""
         self._builder = builder
         self._described: set[Key] = set()
         """The objects that come from `kubectl describe`, and not only from a table or events."""
@@ -123,10 +126,13 @@ class Joiner:
         }
         owners = {(key.kind, key.name) for draft, _, _ in entries for key in draft.owners}
 
-        def order(entry: tuple[Draft, Scrap, Source]) -> tuple[bool, bool]:
-            # Nameless drafts come last, when the objects that they may belong to are known.
+        def order(entry: tuple[Draft, Scrap, Source]) -> tuple[bool, bool, bool]:
+            # Nameless drafts come last, when the objects that they may belong to are known. Of
+            # these the first takes precedence, so one without a node must not follow one with it.
             draft, scrap, _ = entry
-            return draft.key.name == UNNAMED, scrap.form == scraps.DESCRIBED
+            is_nameless = draft.key.name == UNNAMED
+            has_node = is_nameless and bool(draft.get(unknown.NODE_NAME))
+            return is_nameless, has_node, scrap.form == scraps.DESCRIBED
 
         for draft, scrap, source in sorted(entries, key=order):
             if source.file in flat_files and draft.kind != "Pod":
@@ -158,7 +164,9 @@ class Joiner:
         if key.name not in (UNNAMED, NO_NAME) or key in self.drafts:
             return True
         if key.kind == "Pod":
-            return bool(scrap.events) or draft.phase == "Pending"
+            may_have_node = unknown.NODE_NAME in draft.unknown or draft.get(unknown.NODE_NAME)
+            is_pending = draft.phase == "Pending" or not (draft.phase or may_have_node)
+            return bool(scrap.events) or is_pending
         has_warning = any(row.type == "Warning" for row in scrap.events)
         may_explain_a_pod = key.kind in ("Node", CLAIM, "LimitRange") or has_warning
         # The draft could be a part of any other object of its kind, which would then count twice.
@@ -212,17 +220,37 @@ class Joiner:
             for key in self._candidates(kind, is_on_node=is_on_node):
                 fits_namespace = namespace in ("", key.namespace) or not key.namespace
                 fits_name = key.name.startswith(name)  # kubectl describe accepts a prefix of a name
-                if (
-                    fits_namespace
-                    and fits_name
-                    and not (is_end_of_another and key in self._described)
-                ):
+                is_ruled_out = (is_end_of_another and key in self._described) or (
+                    not name and self._is_unrelated_manifest(key, rows)
+                )
+                if fits_namespace and fits_name and not is_ruled_out:
                     matches.append(key)
             only_match = matches[0] if len(matches) == 1 else None
+            if only_match and not name and self._manifest_of(only_match):
+                self.guessed_pods.add(only_match)
             self._subject_cache[cache_key] = only_match or self._make_key(
                 kind, namespace, name or UNNAMED
             )
         return self._subject_cache[cache_key]
+
+    def _manifest_of(self, key: Key) -> Pod | None:
+        """Return the pod with this key if the input has nothing but its manifest; else None."""
+        if key.kind != "Pod" or key in self.drafts or self.is_stored(key):
+            return None
+        return self._builder.objects(Pod).get(f"{key.namespace}/{key.name}")
+
+    def _is_unrelated_manifest(self, key: Key, rows: Sequence[EventRow]) -> bool:
+        """Return whether `key` is only a pod's manifest, which the nameless events do not fit."""
+        manifest = self._manifest_of(key)
+        if manifest is None:
+            return False
+        # A static pod is listed under the name in its manifest, followed by that of its node.
+        is_running = any(
+            other.kind == "Pod" and other.name.startswith(f"{key.name}-")
+            for other, draft in self.drafts.items()
+            if other.namespace == key.namespace and draft.phase == "Running"
+        )
+        return is_running or contradicts(manifest.spec, rows)
 
     def _candidates(self, kind: str, *, is_on_node: bool | None) -> list[Key]:
         """Return the objects that a nameless scrap may be about. Pending ones hide the others.

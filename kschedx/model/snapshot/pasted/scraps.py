@@ -450,6 +450,7 @@ class Scanner:
             OMISSION_MARK.match(line)
             or events.HEADING.fullmatch(line)
             or self._starts_output(index)
+            or events.starts_own_message(line)
             or line.lstrip().startswith(("NAME", "# ", "apiVersion:", "kind:", '{"'))
         )
 
@@ -531,14 +532,16 @@ class Scanner:
 
     def _read_message(self, line: str) -> Scrap | None:
         """Read a well-known message that is in no row of events, as in prose or in a log."""
-        if (reason_and_start := events.find_message(line)) is None:
+        if (row := events.find_message(line)) is None:
             return None
-        reason, start = reason_and_start
+        before = line.removesuffix(row.message)
         scrap = self._new_scrap(MESSAGE)
         self._at += 1
-        text = "".join((line[start:], *self._take_rest_of_message(line)))
-        row = EventRow("Warning", reason, text)
-        if reason == events.FAILED_SCHEDULING:
+        text = "".join((row.message, *self._take_rest_of_message(line)))
+        row = row._replace(message=text)
+        if row.source:
+            row = row._replace(message=events.autoscaler_message(text, before))
+        elif row.reason == events.FAILED_SCHEDULING:
             row = row._replace(message=events.scheduler_message(text))
             if pod := events.logged_pod(line):
                 namespace, name = pod

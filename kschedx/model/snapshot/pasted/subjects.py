@@ -9,6 +9,7 @@ import re
 from collections.abc import Iterable, Sequence
 from typing import Final
 
+from kschedx.model.ecosystem.event_phrases import NOMINATED
 from kschedx.model.ecosystem.kubelet import IMAGE_ERRORS, SANDBOX_EVENTS, VOLUME_EVENTS
 from kschedx.model.snapshot import unknown_fields as unknown
 from kschedx.model.snapshot.events import FAILED_CREATE
@@ -17,7 +18,10 @@ from kschedx.model.snapshot.pasted.events import FAILED_SCHEDULING, EventRow
 from kschedx.model.snapshot.pasted.layouts import CLAIM
 
 # The reasons of events, by the state of the pod or the claim that gets them.
-_REASONS_WITHOUT_NODE: Final = (FAILED_SCHEDULING, "NotTriggerScaleUp", "TriggeredScaleUp")
+REASONS_WITHOUT_NODE: Final = (
+    FAILED_SCHEDULING,
+    *("NotTriggerScaleUp", "TriggeredScaleUp", "FailedScaleUp"),
+)
 _REASONS_ON_NODE: Final = (
     *("Pulling", "Pulled", "BackOff", "Failed", "InspectFailed", "ErrImageNeverPull"),
     *(*VOLUME_EVENTS, *SANDBOX_EVENTS),
@@ -28,7 +32,13 @@ _REASONS_WHILE_UNBOUND: Final = (
     *("WaitForFirstConsumer", "WaitForPodScheduled", "VolumeMismatch"),
 )
 _REASONS_BY_KIND: Final = {
-    "Pod": (*_REASONS_WITHOUT_NODE, "Scheduled", "TaintManagerEviction", *_REASONS_ON_NODE),
+    "Pod": (
+        *REASONS_WITHOUT_NODE,
+        NOMINATED,
+        "Scheduled",
+        "TaintManagerEviction",
+        *_REASONS_ON_NODE,
+    ),
     CLAIM: (*_REASONS_WHILE_UNBOUND, "ProvisioningSucceeded"),
     "Node": ("Rebooted", "RegisteredNode", "NodeReady", "NodeHasSufficientMemory"),
     "Deployment": ("ScalingReplicaSet",),
@@ -149,22 +159,26 @@ def node_of(events: Iterable[EventRow]) -> str:
     return node
 
 
-def _blocking_reasons(events: Sequence[EventRow]) -> set[str]:
+def _blocking_reasons(events: Sequence[EventRow], *, has_node: bool = False) -> set[str]:
     """Return the reasons of the events that may keep a pod from starting; empty if it has."""
     if any(row.reason in ("Started", "Killing") for row in events):
         return set()
     reasons = {row.reason for row in events if row.type == "Warning"} - {*_REASONS_WHILE_RUNNING}
     # BackOff is the reason both for a container that crashes and for an image that is not pulled.
     reasons |= {row.reason for row in events if row.message.startswith("Back-off pulling")}
-    reasons |= {row.reason for row in events if row.reason in _REASONS_WITHOUT_NODE}
-    if node_of(events):  # the failures to schedule the pod are over
-        return reasons - {*_REASONS_WITHOUT_NODE}
+    reasons |= {row.reason for row in events if row.reason in REASONS_WITHOUT_NODE}
+    if has_node or node_of(events):  # the failures to schedule the pod are over
+        return reasons - {*REASONS_WITHOUT_NODE}
     return reasons
 
 
-def shows_pending(events: Sequence[EventRow]) -> bool:
-    """Return whether the events are those of a pod that cannot start."""
-    return not _blocking_reasons(events).isdisjoint((*_REASONS_WITHOUT_NODE, *_REASONS_ON_NODE))
+def shows_pending(events: Sequence[EventRow], *, has_node: bool = False) -> bool:
+    """Return whether the events are those of a pod that cannot start.
+
+    `has_node` says that the pod is known to have a node, even if its events do not show that.
+    """
+    reasons = _blocking_reasons(events, has_node=has_node)
+    return not reasons.isdisjoint((*REASONS_WITHOUT_NODE, *_REASONS_ON_NODE))
 
 
 def waiting_reason(events: Sequence[EventRow]) -> str:
@@ -191,7 +205,10 @@ def draft_of_events(key: Key, events: Sequence[EventRow]) -> Draft | None:
     value = {"metadata": {"name": key.name, "namespace": key.namespace}}
     pending = {"status": {"phase": "Pending"}}
     newest = oldest_first(events)[-1]
-    if key.kind == "Pod" and _blocking_reasons(events):
+    # Karpenter also nominates a node for a running pod that it means to move. So a list of events
+    # does not show that such a pod waits, but a user who pastes only that message does.
+    is_lone_nomination = key.name == unknown.UNNAMED and newest.reason == NOMINATED
+    if key.kind == "Pod" and (_blocking_reasons(events) or is_lone_nomination):
         return Draft(key.kind, value, {*unknown.WHOLE_POD, unknown.NODE_NAME, unknown.PHASE})
     if key.kind == CLAIM and newest.reason in _REASONS_WHILE_UNBOUND:
         return Draft(key.kind, value | pending, {*_UNKNOWN_CLAIM_FIELDS})

@@ -7,7 +7,9 @@ usually helps for the scheduler's recorded message.
 """
 
 from collections.abc import Iterator
+from typing import Final
 
+from kschedx.advice.edits.autoscaler import status_command
 from kschedx.advice.edits.manual import ManualStep, reading_step
 from kschedx.advice.kubectl import checks
 from kschedx.advice.remedies.diagnosis_steps.common_steps import events_step
@@ -45,6 +47,7 @@ from kschedx.model.cluster.command_line import (
 )
 from kschedx.model.cluster.events import events_of
 from kschedx.model.cluster.printed_commands import kubectl
+from kschedx.model.ecosystem.node_groups import KARPENTER
 from kschedx.model.ecosystem.scheduler_advice import (
     ANTI_AFFINITY_ADVICE,
     INSTALL_NETWORK,
@@ -53,6 +56,8 @@ from kschedx.model.ecosystem.scheduler_advice import (
 from kschedx.model.snapshot import unknown_fields as unknown
 from kschedx.model.snapshot.snapshot import Snapshot
 
+_MAX_AUTOSCALER_STEPS: Final = 2
+
 
 def _untested_steps(diagnosis: NotReplayed, evidence: Evidence) -> list[ManualStep]:
     """Return the steps for the state that the input shows, or else for the scheduler's message."""
@@ -60,6 +65,8 @@ def _untested_steps(diagnosis: NotReplayed, evidence: Evidence) -> list[ManualSt
     steps_for_message = list(usual_steps(evidence))
     if state is not None:
         steps = list(steps_for_shown_state(state, evidence))
+        if state.kind is StateKind.NO_NODE_ADDED:  # an existing node may take the pod too
+            return [*steps, *steps_for_message[:1]] if state.reason else steps_for_message or steps
         if not state.reason:  # the answer still opens with the scheduler's message
             steps += steps_for_message[:1]
         return steps
@@ -149,18 +156,38 @@ def steps_for_shown_state(state: ShownState, evidence: Evidence) -> Iterator[Man
         case StateKind.REPLICA_ON_EVERY_NODE:
             step = replace(reading_step(ANTI_AFFINITY_ADVICE), result="the pod may then get a node")
             yield step.with_check(checks.get("nodes", look_for="a node that has joined since"))
-        case StateKind.NODES_IN_VAIN:  # an autoscaler adds nodes, but the pod stays Pending
-            step = reading_step("Find out why the new nodes do not take the pod, or go away again")
-            yield step.with_check(
-                checks.get(
-                    "nodeclaims,nodes", look_for="new ones that are not Ready, or are replaced"
-                )
-            )
+        case StateKind.NODES_IN_VAIN | StateKind.NODE_ANNOUNCED | StateKind.NO_NODE_ADDED:
+            yield from _autoscaler_steps(state, evidence)
         case StateKind.NO_NETWORK_PLUGIN:
             step = replace(reading_step(INSTALL_NETWORK), result="the nodes can become Ready")
             yield step.with_check(
                 checks.get("nodes", "-o", "yaml", look_for="NetworkPluginNotReady")
             )
+
+
+def _autoscaler_steps(state: ShownState, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield what usually helps for the message of an autoscaler."""
+    autoscaler = state.name
+    is_karpenter = autoscaler == KARPENTER
+    command = kubectl("describe", "nodepools") if is_karpenter else status_command(evidence.cluster)
+    if state.kind is StateKind.NODES_IN_VAIN:  # it adds nodes, but the pod stays Pending
+        step = reading_step("Find out why the new nodes do not take the pod, or go away again")
+        yield step.with_check(
+            checks.get("nodeclaims,nodes", look_for="new ones that are not Ready, or are replaced")
+        )
+    elif state.kind is StateKind.NODE_ANNOUNCED:
+        yield reading_step(
+            "Wait a few minutes for that node, and then find out why it has not taken the pod",
+            kubectl("get", "nodeclaims,nodes" if is_karpenter else "nodes"),
+            look_for="a new node that is missing or not Ready",
+        )
+    elif not state.autoscaler_reasons:
+        group = "NodePool" if is_karpenter else "node group"
+        action = f"Check that a new node of some {group} would suit the pod"
+        yield reading_step(action, command, look_for=f"the {group}s, and their errors")
+    for reason in state.autoscaler_reasons[:_MAX_AUTOSCALER_STEPS]:
+        step = reading_step(reason.action, command, look_for=reason.look_for)
+        yield replace(step, result=f"{autoscaler} may then add a node")
 
 
 def _show_field_command(evidence: Evidence, path: str) -> CommandLine:

@@ -14,11 +14,16 @@ from kschedx.advice.edits.manual import ManualStep, reading_step, saving_step
 from kschedx.advice.kubectl import checks
 from kschedx.advice.remedies.diagnosis_steps.own_spec import toleration_diff, with_lower_requests
 from kschedx.base.record import replace
+from kschedx.diagnosis.explain.diagnoses.scheduler.hidden_causes import (
+    deployment_in_name,
+    old_pods_with_port,
+)
 from kschedx.diagnosis.explain.diagnoses.scheduler.recorded_reasons import (
     resources_exceeding_every_node,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.reported.recorded import RecordedMessage
+from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.node import UNSCHEDULABLE, Node
 from kschedx.model.cluster.command_line import (
     NO_COMMAND,
@@ -30,6 +35,7 @@ from kschedx.model.ecosystem.scheduler_advice import (
     EXCLUDED,
     MEANT_FOR_POD,
     NOT_MEANT_FOR_POD,
+    PORT_CONFLICT_REASON,
     SELECTOR_REASON,
     TOO_LARGE,
     TOO_LARGE_IF_PINNED,
@@ -72,9 +78,44 @@ def usual_steps(evidence: Evidence) -> Iterator[ManualStep]:
             continue  # a likelier reason has already given a step
         if re.search(CORDON_REASON, reason.text) and _fits_no_cordoned_node(evidence):
             continue
+        if reason.text == PORT_CONFLICT_REASON and old_pods_with_port(evidence):
+            rollout_step = _stop_old_pod_step(evidence)
+            step_by_action[rollout_step.action] = rollout_step
         if step := _step_for_reason(reason.text, recorded, evidence):
             step_by_action.setdefault(step.action, step)
     yield from list(step_by_action.values())[:_MAX_STEPS]
+
+
+def _stop_old_pod_step(evidence: Evidence) -> ManualStep:
+    """Return the advice for a rollout whose new pod needs the host port of an old one."""
+    pod = evidence.pod
+    name = deployment_in_name(pod)
+    step = reading_step(
+        f"Let the rollout of {name} stop an old pod first (maxSurge 0, maxUnavailable 1)",
+        kubectl("describe", "deployment", name, "-n", pod.namespace),
+        Row(Label.HARM, "nothing serves that node's port until the new pod is Ready"),
+        look_for="a RollingUpdateStrategy that lets no pod be unavailable",
+    )
+    return replace(step, result="the pod may then get the old pod's node")
+
+
+def _may_be_daemon_pod(reason: str, recorded: RecordedMessage, evidence: Evidence) -> bool:
+    """Return whether the message looks like that of a DaemonSet's pod, whose node has `reason`.
+
+    That is asked only of a pod whose owner the input does not show. All other nodes would fail the
+    pod's node affinity. Old releases report its host port instead, which its siblings hold there.
+    """
+    pod = evidence.pod
+    is_owner_unknown = unknown.OWNERS in evidence.snapshot.unknown_fields_of(pod)
+    has_generated_name = re.search(r"-\w{5}$", pod.name) and not deployment_in_name(pod)
+    name_fits = has_generated_name or pod.name == unknown.UNNAMED
+    if recorded.is_pinned or not (is_owner_unknown and name_fits):
+        return False
+    return any(
+        other.nodes == recorded.node_count - 1 > 0 and other.text != reason
+        for other in recorded.reasons
+        if other.text == PORT_CONFLICT_REASON or re.search(SELECTOR_REASON, other.text)
+    )
 
 
 def _fits_no_cordoned_node(evidence: Evidence) -> bool:
@@ -113,6 +154,10 @@ def _step_for_reason(
 
     command = _check_command(usual.shows.split(), evidence)
     step = reading_step(action, command, look_for=usual.look_for)
+    if usual.if_pinned and _may_be_daemon_pod(reason, recorded, evidence):
+        pinned_action = match.expand(usual.if_pinned)
+        note = f"if this is a DaemonSet's pod, only its own node counts. {pinned_action}"
+        step = replace(step, notes=(Row(Label.NOTE, note),))
     if not command:
         step = step.with_check(checks.warnings("", "those of the nodes and of an autoscaler"))
     if taint_key := match.groupdict().get("taint"):

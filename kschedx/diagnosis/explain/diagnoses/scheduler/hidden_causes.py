@@ -2,7 +2,7 @@
 
 Without nodes, kschedx cannot replay the scheduler, and mostly quotes its recorded message. But the
 other pods and the events can show more. For example, the message says that no node is ready, and
-the pod list has no network plugin. Each function yields at most one `ShownState`: a headline and
+the pod list has no network plugin. Most functions yield at most one `ShownState`: a headline and
 rows for something that the input shows directly.
 """
 
@@ -15,21 +15,64 @@ from kschedx.diagnosis.explain.diagnoses.scheduler.shown_states import ShownStat
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
+from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.cluster.events import events_of
 from kschedx.model.cluster.needs import NeedKind
+from kschedx.model.cluster.ownership import pods_in_namespace
 from kschedx.model.cluster.placement import HOSTNAME
 from kschedx.model.ecosystem.actors import known_actor
 from kschedx.model.ecosystem.event_phrases import NOMINATED
 from kschedx.model.ecosystem.scheduler_advice import (
+    PORT_CONFLICT_REASON,
     TROUBLE_REASON,
 )
 from kschedx.model.ecosystem.taints import NOT_READY
+from kschedx.model.snapshot import unknown_fields as unknown
 
 _API_SERVER_PREFIX: Final = "kube-apiserver-"
 """The prefix of the API server's pod.
 
 If users can see that pod, they run the control plane themselves, as with kubeadm.
 """
+_DEPLOYMENT_POD_NAME: Final = re.compile(r"(?P<deployment>.+)-(?P<hash>[bcdf4-9]{8,10})-\w{5}")
+"""Pattern of the name of a Deployment's pod. The template's hash has only these characters."""
+
+
+def deployment_in_name(pod: Pod) -> str:
+    """Return the Deployment that a pod's name shows, as "web" in web-5d8f7c9b4d-x7k2p; else ""."""
+    match = _DEPLOYMENT_POD_NAME.fullmatch(pod.name)
+    return match["deployment"] if match else ""
+
+
+def old_pods_with_port(evidence: Evidence) -> list[Pod]:
+    """Return the pods of older revisions that may hold the host port which a rollout's pod needs.
+
+    The result is empty unless the scheduler reports a conflict of ports. It is empty too if the
+    input shows that the rollout stops an old pod by itself.
+    """
+    pod = evidence.pod
+    snapshot = evidence.snapshot
+    recorded = evidence.recorded_message
+    if recorded is None or all(reason.text != PORT_CONFLICT_REASON for reason in recorded.reasons):
+        return []
+    name = deployment_in_name(pod)
+    deployment = snapshot.get(Deployment, f"{pod.namespace}/{name}")
+    if not name or (deployment and (deployment.recreates or deployment.limits.max_unavailable)):
+        return []
+    replica_set = pod.name.rpartition("-")[0]
+    created = pod.metadata.creation_timestamp
+    old_pods = []
+    for other in pods_in_namespace(snapshot, pod.namespace):
+        if deployment_in_name(other) != name or other.name.startswith(f"{replica_set}-"):
+            continue
+        is_newer = created and (other.metadata.creation_timestamp or "") > created
+        if is_newer or other.terminating:
+            return []
+        are_ports_unknown = unknown.CONTAINERS in snapshot.unknown_fields_of(other)
+        may_hold_port = are_ports_unknown or evidence.cluster.view(other).host_ports
+        if other.spec.node_name and not other.terminal and may_hold_port:
+            old_pods.append(other)
+    return old_pods
 
 
 def replica_on_every_node(evidence: Evidence) -> Iterator[ShownState]:

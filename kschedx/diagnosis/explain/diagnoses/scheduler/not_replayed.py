@@ -15,12 +15,16 @@ from typing import Final, Self
 
 from kschedx.base.words import join_few_names, join_names, noun_and_names
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
+from kschedx.diagnosis.explain.diagnoses.scheduler.autoscaler_message import (
+    find_autoscaler_message,
+)
 from kschedx.diagnosis.explain.diagnoses.scheduler.decision import (
     recorded_origin,
 )
 from kschedx.diagnosis.explain.diagnoses.scheduler.hidden_causes import (
     no_network_plugin,
     nominated_in_vain,
+    old_pods_with_port,
     replica_on_every_node,
 )
 from kschedx.diagnosis.explain.diagnoses.scheduler.recorded_reasons import (
@@ -53,6 +57,7 @@ from kschedx.model.cluster.units import Unit
 from kschedx.model.ecosystem.scheduler_advice import (
     CACHE_REASON,
     CONTROL_PLANE_REASON,
+    PORT_CONFLICT_REASON,
     SELECTOR_REASON,
 )
 from kschedx.model.ecosystem.taints import CONTROL_PLANE
@@ -60,7 +65,6 @@ from kschedx.model.snapshot import unknown_fields as unknown
 
 _MAX_REASONS: Final = 3
 """The number of the scheduler's reasons that are shown without --details."""
-_PORT_CONFLICT_REASON: Final = "node(s) didn't have free ports for the requested pod ports"
 _STATE_FINDERS_FOR_TEXT: Final = (
     find_nomination,
     find_gate,
@@ -71,6 +75,7 @@ _STATE_FINDERS_FOR_TEXT: Final = (
     replica_on_every_node,
     no_network_plugin,
     nominated_in_vain,
+    find_autoscaler_message,
 )
 """The functions that look for a `ShownState` in pasted output of kubectl. The first find wins."""
 
@@ -119,7 +124,7 @@ class NotReplayed(Diagnosis):
         yield from recorded_preemption_rows(evidence)
 
     def _pod_field_rows(self, evidence: Evidence) -> Iterator[Row]:
-        """Yield the pod's selector, tolerations or claims, if a reason is about them."""
+        """Yield the pod's selector, tolerations, claims or old replica, if a reason is about it."""
         pod = evidence.pod
         if self.has_reason(SELECTOR_REASON):
             labels = [f"{key}={value}" for key, value in pod.spec.node_selector.items()]
@@ -138,6 +143,10 @@ class NotReplayed(Diagnosis):
         claims = named_claims(pod.spec)
         if claims and self.has_reason(CLAIM_REASON):
             yield Row(Label.NEEDS, noun_and_names("claim", claims))
+
+        if old_pods := old_pods_with_port(evidence):
+            name = evidence.name(old_pods[0].key)
+            yield Row(Label.FOUND, f"pod {name} is of an older revision, and may hold the port")
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         return None
@@ -165,7 +174,7 @@ class NodesNotRead(NotReplayed):
         if evidence.replayed:
             return None
         reasons = _recorded_reasons(evidence.pod)
-        holders = tuple(_port_holders(evidence)) if _PORT_CONFLICT_REASON in reasons else ()
+        holders = tuple(_port_holders(evidence)) if PORT_CONFLICT_REASON in reasons else ()
         return cls(reasons, Node.__name__ in evidence.snapshot.unread, holders)
 
     def reason(self, evidence: Evidence) -> str:

@@ -22,6 +22,7 @@ from kschedx.model.cluster.events import ReportedMessage
 from kschedx.model.cluster.placement import untolerated_taints
 from kschedx.model.cluster.start_progress import node_readiness
 from kschedx.model.cluster.statements import Origin
+from kschedx.model.ecosystem.autoscaler_advice import AutoscalerReason
 from kschedx.model.ecosystem.scheduler_advice import MEANT_FOR_POD, rank_of
 from kschedx.model.snapshot import unknown_fields as unknown
 
@@ -36,6 +37,8 @@ class StateKind(enum.Enum):
     NODE_TAINTED = enum.auto()
     REPLICA_ON_EVERY_NODE = enum.auto()
     NODES_IN_VAIN = enum.auto()
+    NODE_ANNOUNCED = enum.auto()
+    NO_NODE_ADDED = enum.auto()
     NO_NETWORK_PLUGIN = enum.auto()
     WAITS_FOR_PROVISIONER = enum.auto()
     NO_CLASS = enum.auto()
@@ -58,7 +61,9 @@ class ShownState(NamedTuple):
     node: str = ""
     claim: PersistentVolumeClaim | None = None
     name: str = ""
-    """The key of the node's taint, or the claim's provisioner or StorageClass."""
+    """The key of the node's taint, the claim's provisioner or StorageClass, or the autoscaler."""
+    autoscaler_reasons: tuple[AutoscalerReason, ...] = ()
+    """The known reasons for which the autoscaler adds no node, the most telling first."""
 
 
 def find_nomination(evidence: Evidence) -> Iterator[ShownState]:
