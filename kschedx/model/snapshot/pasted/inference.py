@@ -378,19 +378,25 @@ def _link_claims(pods: Sequence[Draft], claims: Sequence[Draft], events: Events)
             pod_by_key[key].spec.setdefault("volumes", []).append(volume)
 
 
+def _daemon_kinds() -> set[str]:
+    """Return the kinds of workloads that tie each of their pods to one node."""
+    return {kind.kind_name for kind in kinds.WORKLOADS if kind.one_per_node}
+
+
 def _link_daemon_sets(pods: Iterable[Draft], events: Events) -> None:
     """Give each pod without a known owner the DaemonSet whose event says that it has created it.
 
     This owner matters for scheduling, because it ties the pod to one node.
     """
-    creators: dict[tuple[str, str], str] = {}
+    daemon_kinds = _daemon_kinds()
+    creators: dict[tuple[str, str], Key] = {}
     for key, rows in events.items():
-        if key.kind == "DaemonSet":
-            creators |= {(key.namespace, row.message): key.name for row in rows}
+        if key.kind in daemon_kinds:
+            creators |= {(key.namespace, row.message): key for row in rows}
     for pod in pods:
         _, namespace, name = pod.key
         if not pod.owners and (creator := creators.get((namespace, f"Created pod: {name}"))):
-            owner = {"apiVersion": "apps/v1", "kind": "DaemonSet", "name": creator}
+            owner = {"apiVersion": "apps/v1", "kind": creator.kind, "name": creator.name}
             set_field(pod.value, unknown.OWNERS, [owner | {"controller": True}])
 
 
@@ -400,7 +406,7 @@ def _pin_daemon_pods(pods: Iterable[Draft], nodes: Sequence[Draft]) -> None:
     The controller ties each pod to its node by node affinity, which kubectl does not describe.
     """
     unscheduled = (pod for pod in pods if not pod.spec.get("nodeName"))
-    daemon_kinds = {kind.kind_name for kind in kinds.WORKLOADS if kind.one_per_node}
+    daemon_kinds = _daemon_kinds()
     waiting_pod_by_owner = {
         owner: pod for pod in unscheduled for owner in pod.owners if owner.kind in daemon_kinds
     }
