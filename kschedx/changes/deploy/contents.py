@@ -7,25 +7,15 @@ False, or None if that is unknown. No value is kept.
 """
 
 from collections.abc import Iterator
-from typing import Any, Final
+from typing import Any
 
 from kschedx.base.record import replace
 from kschedx.model.api.core import Namespace
+from kschedx.model.snapshot.admission.filled_keys import may_get_more_keys
 from kschedx.model.snapshot.admission.requirements import DATA_FIELDS, binary_keys_in, data_keys_in
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import ConfigContents, Snapshot
-from kschedx.replay.apiserver.documents import metadata_of
 from kschedx.replay.apiserver.write import Write
-
-_WORDS_OF_FILLING_CONTROLLERS: Final = (
-    "generat",  # secret-generator.v1.mittwald.de/autogenerate
-    "inject",  # service.beta.openshift.io/inject-cabundle
-    "reflect",  # reflector.v1.k8s.emberstack.com/reflects
-    "replicat",  # replicator.v1.mittwald.de/replicate-from
-    "secret",  # sealedsecrets.bitnami.com/patch
-    "service-account",  # kubernetes.io/service-account.name
-)
-"""The words in the key of an annotation or a label that asks a controller to add keys."""
 
 
 def contents_before(address: tuple[str, str, str], cluster: Snapshot) -> ConfigContents | None:
@@ -93,21 +83,8 @@ def _with_written_keys(
     # An apply to an existing object removes the keys of the last apply, which are not known.
     starts_empty = replaces or (before is not None and not before.exists)
     # The empty key stands for unknown keys, such as those of `--from-file=FOLDER`.
-    has_no_other_keys = starts_empty and "" not in keys and not _may_be_filled_in(manifest)
+    has_no_other_keys = starts_empty and "" not in keys and not may_get_more_keys(manifest)
     return ConfigContents(keys=keys, keeps_other_keys=False if has_no_other_keys else None)
-
-
-def _may_be_filled_in(manifest: Any) -> bool:
-    """Return whether a controller may add keys to the object of a manifest.
-
-    That is assumed if the manifest has no keys at all, or has an annotation or label that asks for
-    more.
-    """
-    if not data_keys_in(manifest):
-        return True
-    metadata = metadata_of(manifest).metadata
-    metadata_keys = (*metadata.annotations, *metadata.labels)
-    return any(word in key for key in metadata_keys for word in _WORDS_OF_FILLING_CONTROLLERS)
 
 
 def contents_after_patch(patch: Any, before: ConfigContents) -> ConfigContents:

@@ -257,6 +257,17 @@ class Endpoints(Record, dict=True):
             if port.target_port and port_key(port.target_port, port.protocol) not in names
         ]
 
+    def has_unknown_ports(self, workload: ObjectName) -> bool:
+        """Return whether an operator writes the workload's containers, and no real pod shows them.
+
+        The operator of Prometheus, for example, adds a port named web that no manifest states.
+        """
+        from kschedx.model.ecosystem.operator_pods import POD_RULES  # a large table
+
+        kind = workload.kind.partition(".")[0]
+        has_rules = any(name == kind and rules.container for (_, name), rules in POD_RULES.items())
+        return bool(self.change.before.assumed_nodes) and has_rules
+
     def injected_ports(self, pod: Pod) -> Set[str]:
         """Return the `port_key`s of a real pod's injected containers, which its template lacks."""
         controller = next(iter(controller_chain(pod, self.change.before)), None)

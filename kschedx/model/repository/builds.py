@@ -29,6 +29,7 @@ from kschedx.model.repository.masking import safe_message, secrets_in
 from kschedx.model.repository.problems import NotRenderedError, OutOfReachError, RenderError
 from kschedx.model.repository.programs import ProgramError
 from kschedx.model.repository.tree import File
+from kschedx.model.snapshot.admission.filled_keys import exported_keys
 from kschedx.model.snapshot.custom_resources import list_or_empty, mappings_in_list
 from kschedx.model.snapshot.files.manifest_builder import RENDER_IT_YOURSELF
 from kschedx.model.snapshot.files.sources import to_utf_8
@@ -81,6 +82,8 @@ class Item(Record, dict=True):
     """Why the object may be deployed differently, or not at all; usually empty."""
     is_known: bool = True
     """Whether the object can be checked in spite of `doubt`."""
+    later_keys: tuple[str, ...] = ()
+    """For a ConfigMap or Secret, the keys that a controller is known to write into it."""
 
     @cached_property
     def name(self) -> Name:
@@ -179,6 +182,8 @@ class Build(Record, dict=True, kw_only=True):
     def objects(self, downloads: Downloads) -> list[Item]:
         """Return the objects with all that the deploy tool adds. Raises NotRenderedError."""
         items = self.render(downloads)
+        if exports := [item.value for item in items if item.name.kind == "FieldExport"]:
+            items = [replace(item, later_keys=exported_keys(item.value, exports)) for item in items]
         rendered = {(item.name.kind, item.name.name) for item in items}
         added = [
             item for item in self.added_objects if (item.name.kind, item.name.name) not in rendered

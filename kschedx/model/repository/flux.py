@@ -42,6 +42,7 @@ from kschedx.model.repository.plain_values import format_scalar
 from kschedx.model.repository.problems import RenderError
 from kschedx.model.repository.tree import IgnoringTree, Tree, join_in_tree
 from kschedx.model.repository.variables import Variables
+from kschedx.model.snapshot.admission.filled_keys import may_get_more_keys
 from kschedx.model.snapshot.custom_resources import list_or_empty, mappings_in_list, value_at
 from kschedx.model.snapshot.snapshot import Source
 
@@ -192,7 +193,8 @@ def _variables(item: Item, context: Context) -> Variables | None:
     """Return the `postBuild` variables of a Kustomization; None if Flux substitutes nothing."""
     post_build = mapping_or_empty(item.spec.get("postBuild"))
     is_complete = True  # whether the names of all variables are known
-    values: dict[str, str | None] = {}  # None is a value that is secret, and so unknown
+    may_grow = False
+    values: dict[str, str | None] = {}  # None is a value that is not known, such as a secret
     for reference in mappings_in_list(post_build.get("substituteFrom")):
         provider = context.find(referenced_name(item, reference))
         if provider is None:
@@ -205,7 +207,10 @@ def _variables(item: Item, context: Context) -> Variables | None:
             values |= {
                 key: text.replace("\n", "") for key, text in data_entries_of(provider).items()
             }
+        if provider is not None:
+            values |= dict.fromkeys(provider.later_keys)
+            may_grow |= may_get_more_keys(provider.value) and not provider.later_keys
     for key, value in mapping_or_empty(post_build.get("substitute")).items():
         values[key] = format_scalar(value)
     substitutes = values or not is_complete or post_build.get("substituteStrategy") == "Always"
-    return Variables(values, is_complete) if substitutes else None
+    return Variables(values, is_complete, may_grow) if substitutes else None

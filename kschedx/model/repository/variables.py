@@ -70,9 +70,11 @@ class Variables(Record):
     """The variables of one Kustomization of Flux."""
 
     values: Mapping[str, str | None]
-    """The value of each variable. None means that it is set, but that its value is a secret."""
+    """The value of each variable. None means that it is set, but that its value is not known."""
     is_complete: bool = True
     """Whether all sources of variables were read, so that a missing variable is really unset."""
+    may_grow: bool = False
+    """Whether a controller may add variables to a source, such as an empty ConfigMap."""
 
     def substitute_in_object(self, manifest: bytes) -> bytes:
         """Return the text of an object with its variables replaced, unless it opts out."""
@@ -82,7 +84,8 @@ class Variables(Record):
 
     def undefined_in(self, manifest: bytes) -> list[str]:
         """Return the variables in a manifest that are known to have neither value nor default."""
-        if b"$" not in manifest or not self.is_complete or _DISABLED.search(manifest):
+        knows_all_names = self.is_complete and not self.may_grow
+        if b"$" not in manifest or not knows_all_names or _DISABLED.search(manifest):
             return []
         without_default = (
             match["name"]

@@ -18,7 +18,7 @@ from kschedx.changes.scenarios.missing_pods import (
     why_undecided,
 )
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
-from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, RiskOrigin
 from kschedx.changes.verdicts.risk import (
     DRAIN,
     ChangeOutcome,
@@ -55,7 +55,8 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
                 RiskCode.STUCK, start_topic(obstacle), describe_start_obstacle(name, obstacle)
             )
     for topic, origin in change.obstacles:
-        yield Risk.of(RiskCode.STUCK, topic, origin)
+        code = RiskCode.NO_ROLLOUT if origin.about == NEXT_ROLLOUT else RiskCode.STUCK
+        yield Risk.of(code, topic, origin)
     for write in change.writes:
         # The simulation creates a Workload's pods itself, but not those of a kind such as CronJob.
         if write.dry_run.pod_refusal and not isinstance(write.new, Workload):

@@ -193,7 +193,9 @@ class _KeptService(Record, dict=True):
         broken_before = {port.port for port in endpoints.unresolved_ports(self.old, old_specs)}
         lost: list[ServicePort] = []
         for port in endpoints.unresolved_ports(self.new, (pod.spec for pod in pods)):
-            if port.port in broken_before:
+            if port.port in broken_before or any(
+                map(endpoints.has_unknown_ports, self._served_workloads)
+            ):
                 continue
             # A port of an injected sidecar is in no template, but the new pods will have it too.
             key = port_key(port.target_port, port.protocol)
@@ -399,10 +401,12 @@ def _doubts_without_cluster(
         else:
             yield _service_doubt(service, what, f"the {key} of {workload} is not known")
         return
-    selected = [pod.spec for _, pod in backends if selects(service, pod)]
+    selected = [backend for backend in backends if selects(service, backend.pod)]
     if not selected:
         yield _service_doubt(service, what, "it selects no pod of these manifests")
-    elif ports := endpoints.unresolved_ports(service, selected):
+        return
+    ports = endpoints.unresolved_ports(service, (pod.spec for _, pod in selected))
+    if ports and not any(endpoints.has_unknown_ports(workload) for workload, _ in selected):
         why = f"its pods in these manifests have no port named {ports[0].target_port}"
         yield _service_doubt(service, what, why, _port_field(ports[0]))
 

@@ -13,7 +13,7 @@ from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.target import CHANGED, Target
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.facts import ClaimSharers, ClaimUsedTwice
-from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, RiskOrigin
 from kschedx.changes.verdicts.risk import Obstacle, RiskTopic
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import PodAffinityTerm, PodSpec
@@ -40,6 +40,9 @@ _SURGE_CONFLICT: Final = _Conflict(
     "a rollout of {} may get stuck",
     Row(Label.STRATEGY, "the new pod starts first, and on another node it waits for the volume"),
     "surge",
+)
+_LATER_SURGE_CONFLICT: Final = _SURGE_CONFLICT._replace(
+    headline="the next rollout of {} may get stuck"
 )
 _REPLICA_CONFLICT: Final = _Conflict(
     "some pods of {} may not start",
@@ -69,7 +72,11 @@ def shared_volume_obstacles(applied: SimulatedApply) -> Iterator[Obstacle]:
                 continue
             # A changed workload gets another `about`. Otherwise the same finding for the earlier
             # manifests (--base) would hide that this change starts a rollout.
-            starts_rollout = target.change == CHANGED
+            about = f"volume of {key}"
+            if conflict is _LATER_SURGE_CONFLICT:
+                about = NEXT_ROLLOUT
+            elif target.change == CHANGED:
+                about = f"rollout with {about}"
             origin = RiskOrigin(
                 name,
                 conflict.headline.format(name),
@@ -77,7 +84,7 @@ def shared_volume_obstacles(applied: SimulatedApply) -> Iterator[Obstacle]:
                 (conflict.row,),
                 facts=ClaimUsedTwice(conflict.sharers),
                 suspects=tuple(suspects.claim_name_fields(key)),
-                about=f"rollout with volume of {key}" if starts_rollout else f"volume of {key}",
+                about=about,
             )
             yield RiskTopic.MAY_STOP, origin
 
@@ -87,12 +94,17 @@ def _find_conflict(
 ) -> _Conflict | None:
     """Return how a pod on another node may come to use the workload's claim; None if none can."""
     has_several_pods = len(applied.pods(target)) > 1
-    if (has_several_pods or item.needs_spare_capacity) and not _stays_on_one_node(target, applied):
-        return _REPLICA_CONFLICT if has_several_pods else _SURGE_CONFLICT
+    may_spread = not _stays_on_one_node(target, applied)
+    surges = item.needs_spare_capacity and may_spread
+    if has_several_pods and may_spread:
+        return _REPLICA_CONFLICT
+    # An old pod that does not use the claim cannot block this rollout.
+    if surges and claim_name in named_claims(template_of(target.before or target.item).spec):
+        return _SURGE_CONFLICT
     if other := _other_user(applied, target, claim_name):
         why = f"{other.shown_name} uses it too, and on another node one of them waits"
         return _Conflict("the pod of {} may not start", Row(Label.WHY, why), "workloads")
-    return None
+    return _LATER_SURGE_CONFLICT if surges else None
 
 
 def _stays_on_one_node(target: Target, applied: SimulatedApply) -> bool:
