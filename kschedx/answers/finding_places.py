@@ -85,6 +85,7 @@ class FindingPlaces:
         build = subject.build_chain[0]
         document = subject.item.value
         address = _changed_address(field, subject)
+        is_hidden = address == field.address and field.text.endswith(":")  # it may be a secret
         if address != field.address:
             path = "".join(f"[{step}]" if isinstance(step, int) else f".{step}" for step in address)
             field = replace(field, path=path[1:], address=address)  # without the leading dot
@@ -94,7 +95,7 @@ class FindingPlaces:
         value = value_in(document, address)
         scalars = list(scalar_addresses(value, address))
         is_scalar = address in scalars
-        value_text = f" {format_scalar(value)}"[:_MAX_SHOWN] if is_scalar else ""
+        value_text = f" {format_scalar(value)}"[:_MAX_SHOWN] if is_scalar and not is_hidden else ""
         # Only a scalar can be traced. For a mapping or a list, trace its first one and go up.
         if scalars and (place := self._search_place(subject, address if is_scalar else scalars[0])):
             if not is_scalar:

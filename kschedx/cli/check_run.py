@@ -377,7 +377,7 @@ class CheckRun(Record, dict=True):
         unrendered = [item for manifests in inputs for item in manifests.unrendered]
         if unrendered:
             raise self._error_for_unrendered(unrendered)
-        if not self.allow_empty:
+        if not (self.allow_empty or any(map(_has_refused_gitops_object, inputs))):
             notes, hint = self._explain_empty_input(inputs)
             problem = f"{join_names(self.paths)}: no workload to check{notes}"
             raise KschedxError("nothing-to-check", printable(problem), hint=printable(hint))
@@ -439,3 +439,10 @@ class CheckRun(Record, dict=True):
         if render_command := next(filter(None, render_commands), None):
             hint = f"render it first: {pipe_into_check_command(render_command, self.options)}"
         return notes, hint
+
+
+def _has_refused_gitops_object(manifests: Manifests) -> bool:
+    """Return whether Argo CD or Flux refuses an object, which is an answer without any workload."""
+    from kschedx.findings.gitops_objects import gitops_findings  # slow, and rarely needed
+
+    return any(finding.at_most is None for finding in gitops_findings(manifests))

@@ -40,6 +40,7 @@ from kschedx.changes.verdicts.risk import (
     origin_of,
 )
 from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.findings.broken_images import as_error_if_image_is_broken
 from kschedx.findings.fields import places_of, with_fields
 from kschedx.findings.findings import Finding, FindingSearch, worse_than
 from kschedx.findings.finished_jobs import seconds_until_deleted
@@ -86,6 +87,10 @@ def find(
     findings = [_doubt_if_job_may_be_gone(finding, plan) for finding in findings]
     findings = _with_variables_doubted(findings, manifests, _depends_on_field_value)
     findings = _with_variables_doubted(findings, plan.base, _is_refused_change)
+    if manifests.gitops_objects:
+        from kschedx.findings.gitops_objects import gitops_findings  # most manifests have none
+
+        findings += gitops_findings(manifests)
     return [*findings, *unchecked_input(plan.unchecked, analysis.decided_by_kueue)], applied
 
 
@@ -486,6 +491,7 @@ def with_origins(result: ChangeResult, applied: SimulatedApply) -> list[Issue]:
             issues.append(attribute_to_object(risk, name, HarmByApply(applied, [risk], owners)))
     if fallback:
         issues += (attribute_to_object(doubt, fallback) for doubt in without_origin.doubts)
+    issues = [as_error_if_image_is_broken(issue, applied.plan) for issue in issues]
     return [_in_terms_of_manifest(issue, applied) for issue in issues]
 
 

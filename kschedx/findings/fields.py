@@ -36,6 +36,7 @@ def with_fields(findings: Iterable[Finding], manifests: Manifests) -> Iterator[F
     """Yield each finding with `field` set to the manifest field that is at fault, or to None.
 
     That is the first of the finding's candidate fields (`suspects`) that the manifests contain.
+    A finding without such a field keeps the one that it has.
     """
     # This imports PyYAML, which JSON input does not otherwise need.
     from kschedx.model.snapshot.files.field_positions import ManifestText
@@ -75,4 +76,4 @@ def with_fields(findings: Iterable[Finding], manifests: Manifests) -> Iterator[F
         fields = (
             find_field(suspect, suspect.object or finding.object) for suspect in finding.suspects
         )
-        yield replace(finding, field=next(filter(None, fields), None))
+        yield replace(finding, field=next(filter(None, fields), finding.field))

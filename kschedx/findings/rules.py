@@ -60,8 +60,9 @@ RULES: Final = (
         Severity.ERROR,
         "A container that cannot start",
         "a pod that [a kubelet refuses](reference/verdicts.md#pods-that-cannot-start), such as one "
-        "with the memory limit `512m`, or a broken provisioner or network plugin. An invalid image "
-        "name and a missing ConfigMap, Secret or key are warnings",
+        "with the memory limit `512m`, or a broken provisioner or network plugin. A missing "
+        "ConfigMap, Secret or key is a warning, and so is an invalid image name that a pipeline "
+        "may still fill in",
         plural_predicate="would have containers that cannot start",
     ),
     CheckRule(
@@ -79,7 +80,8 @@ RULES: Final = (
         Severity.ERROR,
         "A manifest with an invalid value or field",
         "an [invalid value](reference/manifests.md#invalid-values), such as `protocol: tcp`, a "
-        "probe without a handler or a mount without a volume, or an unknown field that Flux drops",
+        "probe without a handler or a mount without a volume, an unknown field that Flux drops, "
+        "or an [object that Argo CD or Flux refuses](check.md#objects-of-argo-cd-and-flux)",
         plural_predicate="are invalid",
     ),
     CheckRule(
@@ -224,7 +226,7 @@ RULES: Final = (
         "A field that the API server or the scheduler does not know",
         "an [unknown field](reference/manifests.md#invalid-values), unless the deploy tool is "
         "known to refuse or drop it; with `--scheduler legacy`, also a field that the scheduler "
-        "ignores",
+        "ignores. In an object of Argo CD or Flux, it is a warning",
         plural_predicate="have fields without effect",
     ),
     CheckRule(
@@ -313,4 +315,7 @@ def outcome_of(finding: Finding) -> CheckOutcome:
     # Success depends on the order of events, on a recovery, or on a pipeline filling in a value.
     if finding.topic.is_conditional or finding.topic is RiskTopic.UNFILLED_VALUE:
         return CheckOutcome.AT_RISK
+    risks = finding.assessment.risks
+    if finding.topic is RiskTopic.INVALID_VALUE and not any(risk.is_certain for risk in risks):
+        return CheckOutcome.AT_RISK  # a patch that was not rendered may correct the value
     return CheckOutcome.FAILS if is_error(finding) else CheckOutcome.PASSES

@@ -5,7 +5,8 @@ field, and not only those that affect scheduling. `schema_of` returns the type o
 from which `Schema.of` and `Schema.item` lead to the types of its parts.
 
 The data is in `api_fields.tsv`, which has the fields of all supported releases. `python -m
-tests.judges.api_fields` generates that table from the API's OpenAPI schemas.
+tests.judges.api_fields` generates that table from the API's OpenAPI schemas. `gitops_fields.tsv`
+has the fields of the objects of Argo CD and Flux, in the same format.
 """
 
 from __future__ import annotations
@@ -19,6 +20,8 @@ from kschedx.base.record import Record, cached_property, replace
 
 Value = dict[str, Any]
 """An object with all its fields, as plain JSON values."""
+GITOPS_TYPE: Final = "gitops/"
+"""The start of the names of the types in `gitops_fields.tsv`."""
 
 
 class Schema(Record, dict=True):
@@ -47,7 +50,8 @@ class Schema(Record, dict=True):
     def fields(self) -> Mapping[str, Schema]:
         """The type of each field of an object; empty for other types."""
         fields: dict[str, Schema] = {}
-        for entry in _fields_by_type().get(self.type, "").split():
+        table = _gitops_fields_by_type if self.type.startswith(GITOPS_TYPE) else _fields_by_type
+        for entry in table().get(self.type, "").split():
             name, _, field_type = entry.partition(":")
             fields[name] = _parse_schema(field_type)
         return fields
@@ -84,6 +88,12 @@ def schema_of(api_version: str, kind: str) -> Schema:
     return _parse_schema(name) if name in _fields_by_type() else ANY
 
 
+def gitops_schema_of(api_version: str, kind: str) -> Schema:
+    """Return the schema of a kind of Argo CD or Flux; `ANY` for another kind or version."""
+    name = f"{GITOPS_TYPE}{api_version}/{kind}"
+    return _parse_schema(name) if name in _gitops_fields_by_type() else ANY
+
+
 def is_base64(text: str) -> bool:
     """Return whether the API server can decode the value of a field of the type "byte"."""
     return re.fullmatch(_BASE64, re.sub("[\r\n]", "", text)) is not None
@@ -105,6 +115,11 @@ def _parse_schema(text: str) -> Schema:
 def _fields_by_type() -> dict[str, str]:
     """Return the fields of each object type, as text such as "name:string optional:boolean"."""
     return {row[0]: row[1] for row in read_generated_table(__name__, "api_fields.tsv")}
+
+
+@cache
+def _gitops_fields_by_type() -> dict[str, str]:
+    return {row[0]: row[1] for row in read_generated_table(__name__, "gitops_fields.tsv")}
 
 
 @cache

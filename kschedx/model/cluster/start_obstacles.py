@@ -108,13 +108,18 @@ class PodToStart(Record):
     """The volumeMode, "Block" or "Filesystem", of each volume whose claim is known."""
 
 
+def is_valid_image(image: str) -> bool:
+    """Return whether a kubelet can parse the name of an image."""
+    return _IMAGE.fullmatch(image) is not None
+
+
 def _invalid_image(pod: PodToStart) -> Iterator[StartObstacle]:
     """Find image references that cannot be parsed.
 
     Upstream: pkg/util/parsers/parsers.go ParseImageName, with distribution/reference.
     """
     for container in (*pod.spec.init_containers, *pod.spec.containers):
-        if container.image and not _IMAGE.fullmatch(container.image):
+        if container.image and not is_valid_image(container.image):
             # The value may be a URL with credentials: https://user:password@host.
             without_password = re.sub(r"//.*@", "//", container.image[:200])
             clause = f'the image "{printable(without_password)}" has no valid name'

@@ -26,6 +26,7 @@ from kschedx.model.ecosystem.deploy_tools import ARGO_CD, ARGO_CD_DELETION, FLUX
 from kschedx.model.ecosystem.tool_options import ARGO_CD_SERVER_SIDE
 from kschedx.model.repository.builds import Build, Item, Name, PlainFiles, as_json, mapping_or_empty
 from kschedx.model.repository.clusters import ClusterBuilds, Part, shown_name
+from kschedx.model.repository.gitops_objects import gitops_objects_of
 from kschedx.model.repository.helm import HelmBuild
 from kschedx.model.repository.problems import (
     UNKNOWN_VARIABLE,
@@ -268,6 +269,7 @@ class ManifestReader:
         return replace(
             manifests,
             custom=custom,
+            rendered_gitops_objects=gitops_objects_of(builds, self._repository, self._namespace),
             deployers=deployers,
             unread=(*manifests.unread, *unread),
             unrendered=(*manifests.unrendered, *unrendered),

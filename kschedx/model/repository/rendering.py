@@ -146,6 +146,11 @@ class Rendering:
         """The builds that are known, but have not run yet."""
         return [build for name, build in self.builds.items() if name not in self.outputs]
 
+    @property
+    def deploys_itself(self) -> bool:
+        """Whether a Kustomization of Flux deploys the outermost folder, as after a bootstrap."""
+        return self._replaced_root is not None
+
     def run_all(self) -> None:
         while pending := self.pending:
             self.run(pending)

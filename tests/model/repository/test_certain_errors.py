@@ -151,7 +151,7 @@ def test_an_invalid_workload_does_not_pass(others, old, new):
 
 
 def test_the_summary_counts_what_the_list_has():
-    release = application("a", source={"repoURL": URL, "chart": "a"})
+    release = application("a", source={"repoURL": URL, "chart": "a", "targetRevision": "1.0.0"})
     write(FINE | {"prod/a.yaml": release, "stage/a.yaml": release})
 
     assert levels() == [NOT_CHECKED] * 2
@@ -182,7 +182,7 @@ BRACES = [{"path": "w*"}, {"path": "{web,db}", "exclude": True}]
     [
         (elements(replicas=3), "error not-rendered"),
         ({"matrix": {"generators": [elements(a="1"), elements(a="2")]}}, "error not-rendered"),
-        ({"git": {"repoURL": URL, "directories": BRACES}}, ERROR),
+        ({"git": {"repoURL": URL, "revision": "HEAD", "directories": BRACES}}, ERROR),
     ],
 )
 def test_generators_are_as_strict_as_those_of_argo_cd(generator, expected):

@@ -80,17 +80,18 @@ OWN = {"kind": "GitRepository", "name": "flux-system", "namespace": "flux-system
 
 
 def flux_kustomization(name, path, **spec):
-    spec = {"path": path, "sourceRef": OWN, **spec}
+    spec = {"path": path, "sourceRef": OWN, "interval": "5m", "prune": False, **spec}
     return resource("kustomize.toolkit.fluxcd.io/v1", "Kustomization", name, spec=spec)
 
 
 def helm_release(name, folder="charts/app", source=OWN, version="1.0.0", **spec):
     spec = {"chart": {"spec": {"chart": folder, "version": version, "sourceRef": source}}, **spec}
+    spec.setdefault("interval", "5m")
     return resource("helm.toolkit.fluxcd.io/v2", "HelmRelease", name, "prod", spec=spec)
 
 
 def application(name, server="https://kubernetes.default.svc", **spec):
-    spec = {"destination": {"server": server, "namespace": "prod"}, **spec}
+    spec = {"destination": {"server": server, "namespace": "prod"}, "project": "default", **spec}
     return resource("argoproj.io/v1alpha1", "Application", name, "argocd", spec=spec)
 
 
@@ -111,6 +112,7 @@ def faulty(name="web"):
 def application_set(generators, source, name="{{name}}", **spec):
     destination = {"name": "in-cluster", "namespace": "prod"}
     inner = {"source": {"repoURL": URL, **source}, "destination": destination}
+    inner["project"] = "default"
     spec |= {"generators": generators, "template": {"metadata": {"name": name}, "spec": inner}}
     return resource("argoproj.io/v1alpha1", "ApplicationSet", "all", "argocd", spec=spec)
 

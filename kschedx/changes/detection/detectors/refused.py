@@ -15,6 +15,7 @@ from kschedx.changes.detection import suspects
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION
 from kschedx.changes.scenarios.drain.report import DrainOutcome
+from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import (
     DRAIN,
     ChangeOutcome,
@@ -34,7 +35,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     yield from _refused_drain(change)
     yield from _refused_rollouts(change)
     yield from _refused_commands(change)
-    yield from _refused_manifests(change)
+    yield from (risk_of_refusal(topic, origin) for topic, origin in change.refusals)
 
 
 def _refused_drain(change: ChangeResult) -> Iterator[Risk]:
@@ -93,14 +94,14 @@ def _refused_commands(change: ChangeResult) -> Iterator[Risk]:
             yield Risk(RiskCode.REFUSED, None, clause, why, is_certain, line=line)
 
 
-def _refused_manifests(change: ChangeResult) -> Iterator[Risk]:
-    for topic, origin in change.refusals:
-        # If the deploy tool drops an unknown field, the write succeeds but loses that setting.
-        code = RiskCode.SIDE_EFFECT if topic is RiskTopic.DROPPED_FIELD else RiskCode.REFUSED
-        risk = Risk.of(code, topic, origin)
-        refused_fields = ((origin.object, origin.about),)
-        # Whether an unknown field is refused depends on how the manifest is applied.
-        yield replace(risk, is_certain=topic is not RiskTopic.UNKNOWN_FIELD, refused=refused_fields)
+def risk_of_refusal(topic: RiskTopic, origin: RiskOrigin) -> Risk:
+    """Return the risk that a manifest is refused, or loses a field."""
+    # If the deploy tool drops an unknown field, the write succeeds but loses that setting.
+    code = RiskCode.SIDE_EFFECT if topic is RiskTopic.DROPPED_FIELD else RiskCode.REFUSED
+    risk = Risk.of(code, topic, origin)
+    refused_fields = ((origin.object, origin.about),)
+    # Whether an unknown field is refused depends on how the manifest is applied.
+    return replace(risk, is_certain=topic is not RiskTopic.UNKNOWN_FIELD, refused=refused_fields)
 
 
 def _still_changed_rows(writes: Sequence[Write]) -> Iterator[Row]:

@@ -35,6 +35,7 @@ from kschedx.model.snapshot.custom_resources import CustomResource
 from kschedx.model.snapshot.files.convert import WrongTypeError, convert
 from kschedx.model.snapshot.files.decode import read_document
 from kschedx.model.snapshot.files.duplicates import describe_replaced
+from kschedx.model.snapshot.files.gitops_objects import GITOPS_KINDS, GitOpsObject
 from kschedx.model.snapshot.files.hooks import Hook, HookRules
 from kschedx.model.snapshot.files.limits import DEFAULT_MAX_BYTES
 from kschedx.model.snapshot.files.manifest import Manifest, ManifestKey
@@ -134,6 +135,29 @@ class Manifests(Record, dict=True):
     """The release or application that deploys each object that kschedx has rendered."""
     has_conflicting_folders: bool = False
     """Whether plain files of two folders define one object differently, as two environments do."""
+    rendered_gitops_objects: tuple[GitOpsObject, ...] = ()
+    """The objects of Argo CD and Flux of a repository. `documents` has only the plain ones."""
+
+    @property
+    def gitops_objects(self) -> list[GitOpsObject]:
+        """The objects of Argo CD and Flux. Each is listed once, in the best known form."""
+        rendered = {item.identity for item in self.rendered_gitops_objects}
+        plain = (
+            GitOpsObject(
+                manifest.kind,
+                manifest.item.namespace,
+                manifest.item.name,
+                manifest.value,
+                manifest.source,
+                self.texts.get(manifest.source.file, b""),
+            )
+            for manifest in self.documents.values()
+            if (manifest.api_version.partition("/")[0], manifest.kind) in GITOPS_KINDS
+        )
+        return [
+            *self.rendered_gitops_objects,
+            *(item for item in plain if item.identity not in rendered),
+        ]
 
     def with_values(self, values: Mapping[ManifestKey, dict[str, Any]]) -> Manifests:
         """Return a copy in which some objects have new contents. Their metadata stays the same."""

@@ -1,0 +1,48 @@
+"""An object with which Argo CD or Flux deploys something, kept so that `check` can validate it.
+
+What such an object deploys is rendered and simulated in its place. But the tool may refuse the
+object itself, as it does an Application whose path begins with a slash.
+"""
+
+from typing import Any, Final
+
+from kschedx.base.record import Record
+from kschedx.model.snapshot.snapshot import Source
+
+GITOPS_KINDS: Final = (
+    ("argoproj.io", "Application"),
+    ("argoproj.io", "ApplicationSet"),
+    ("helm.toolkit.fluxcd.io", "HelmRelease"),
+    ("kustomize.toolkit.fluxcd.io", "Kustomization"),
+)
+"""The API group and the kind of such objects."""
+
+
+class GitOpsObject(Record):
+    """An Application, an ApplicationSet, a Kustomization of Flux or a HelmRelease."""
+
+    kind: str
+    namespace: str
+    name: str
+    value: dict[str, Any]
+    """The whole object, with the patches and variables that are known."""
+    source: Source
+    text: bytes = b""
+    """The content of the file of `source`."""
+    is_final: bool = False
+    """Whether the tool is known to apply it as it is, so that no patch can add a missing field."""
+    may_be_overridden: bool = True
+    """Whether a patch of Flux that was not rendered may replace its values."""
+    has_default_values: bool = False
+    """Whether it comes from a chart that was rendered without the values of an installation."""
+    generated: tuple[dict[str, Any], ...] = ()
+    """For an ApplicationSet that was expanded, its Applications."""
+
+    @property
+    def identity(self) -> tuple[str, str, str]:
+        """The file, the kind and the name, which are the same however the object is rendered."""
+        return self.source.file, self.kind, self.name
+
+    def __repr__(self) -> str:
+        """Show no value, which may be secret."""
+        return f"GitOpsObject({self.kind} {self.namespace}/{self.name})"
