@@ -53,7 +53,7 @@ def _as_screen(found: Explanation) -> Screen:
         for number, fix in enumerate(items, 1)
     ]
     rows = _by_label(found.diagnosis.rows)
-    return Screen(found.message, rows, found.waiting, fixes, " ".join(warnings), {})
+    return Screen(found.message, rows, found.waiting, fixes, " ".join(warnings), {}, {})
 
 
 def _by_label(rows: Iterable[Row]) -> dict[str, str]:
