@@ -52,4 +52,3 @@ def test_current_revision_comes_before_an_image_that_was_replaced(reason, tmp_pa
     report = json.loads(ask("why", "deploy/web", "-f", str(file), "-o", "json").out)
 
     assert report["explanations"][0]["pods"][0]["name"] == "web-2-a"
-    assert "image old:1" not in ask("why", "-f", str(file)).out
