@@ -10,6 +10,7 @@ from collections.abc import Mapping, Sequence
 from kschedx.advice.searches.refusal_message import refusal_message
 from kschedx.base.errors import KschedxError, UsageError
 from kschedx.base.record import Record, replace
+from kschedx.base.similar import did_you_mean, likely_intended_name
 from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.changes.scenarios.rollout.change import (
     default_change,
@@ -21,7 +22,9 @@ from kschedx.changes.scenarios.rollout.change import (
     with_requests,
 )
 from kschedx.model.api.json_patch import as_document
+from kschedx.model.api.node import Node
 from kschedx.model.api.pod import PodTemplate
+from kschedx.model.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY
 from kschedx.model.api.workloads.named_pods import NamedPods
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.strategy import ROLLING_UPDATE
@@ -34,6 +37,7 @@ from kschedx.model.ecosystem.operators import OWNER_KINDS
 from kschedx.model.ecosystem.owner_kind import RESOURCES
 from kschedx.model.snapshot.custom_resources import TYPES
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.apiserver.formats import RESOURCE_NAME
 
 
 class RequestedChange(Record):
@@ -91,6 +95,9 @@ def apply_requested_change(item: Rollable, change: RequestedChange, snapshot: Sn
     if item.not_simulated:
         # The answer will say that the workload is not simulated. It may have no template to change.
         return item
+    for _, amounts in (*change.requests, *change.limits):
+        for resource_name in amounts:
+            _require_resource_name(resource_name, snapshot)
     before = item
     item = _with_edits(item, change)
     refusals = list(item.validate_update(before, (), ()))
@@ -108,6 +115,23 @@ def apply_requested_change(item: Rollable, change: RequestedChange, snapshot: Sn
         message = f"{ObjectName.of(item)}: {refusal_message(refusals[0])}"
         raise KschedxError("immutable-field", message)
     return item
+
+
+def _require_resource_name(name: str, snapshot: Snapshot) -> None:
+    """Raise UsageError if the API server accepts no request or limit with this name.
+
+    The scheduler ignores such a name, so a simulation would find room for any amount.
+    """
+    if RESOURCE_NAME.accepts(name):
+        return
+    offered = {key for node in snapshot.all(Node).values() for key in node.status.allocatable}
+    known = sorted(filter(RESOURCE_NAME.accepts, {CPU, MEMORY, EPHEMERAL_STORAGE, *offered}))
+    # A name may be cut short, as "mem", or lack its domain, as "gpu" for "nvidia.com/gpu".
+    meant = [other for other in known if other.rpartition("/")[2].startswith(name.lower())]
+    if not meant and (intended := likely_intended_name(name, known)):
+        meant = [intended]
+    hint = did_you_mean(meant) or f"use {RESOURCE_NAME.description}, such as nvidia.com/gpu"
+    raise UsageError("not-a-resource", f"{name!r} is not the name of a resource", hint=hint)
 
 
 def _with_edits(item: Rollable, change: RequestedChange) -> Rollable:

@@ -141,6 +141,8 @@ def option_hint(message: str, arguments: Sequence[str], options: Collection[str]
         return "kschedx watch prints a line for each change among the Pending pods"
     if refused == "--fix" and "--fix" in options:
         return "--fix takes the number of a fix, such as --fix 2, and prints its commands"
+    if refused == "--priority" and "--priority" in options:
+        return "for the name of a class, use --priority-class"
     if refused == "--fix" and "--diff" in options:
         return "--diff prints the fixes as a patch for git apply"
     if refused in _OUTPUT_OPTIONS and "--output" in options and output_formats:

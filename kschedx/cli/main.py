@@ -11,6 +11,7 @@ import atexit
 import inspect
 import io
 import os
+import re
 import sys
 import traceback
 from collections.abc import Callable, Sequence
@@ -48,6 +49,15 @@ _COMPLETED_GLOBAL_OPTIONS: Final = (
 )
 """The options whose value is completed even before the subcommand."""
 
+_PLAIN_WORDS: Final = (
+    (": Value error, ", ": "),
+    (r"^Invalid value for '(--[\w-]+)'[^:]*: Input should be", r"\1 must be"),
+    (r"must be a valid integer.*", "must be a whole number"),
+    (r"must be a valid number.*", "must be a number"),
+    ("must be greater than or equal to", "must be at least"),
+    ("must be less than or equal to", "must be at most"),
+)
+"""Patterns in typer's and pydantic's complaints about a value, each with the words to print."""
 COMMANDS: Final = (
     "why",
     "preempt",
@@ -287,7 +297,9 @@ def _report_usage_error(error: typer.TyperException, arguments: Sequence[str]) -
     """Print typer's complaint about the command line with a hint, and return the exit code."""
     context = getattr(error, "ctx", None)
     command = "kschedx" if context is None else context.command_path
-    message = error.format_message().rstrip(".").replace(": Value error, ", ": ")
+    message = error.format_message().rstrip(".")
+    for library_words, plain_words in _PLAIN_WORDS:
+        message = re.sub(library_words, plain_words, message)
     options = [name for param in context.command.params for name in param.opts] if context else []
     # typer's own suggestions only share some letters with the option, as --prune does with --cpu.
     message = message.partition(" (Possible options:")[0]

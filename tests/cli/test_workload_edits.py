@@ -104,3 +104,51 @@ def test_list_counts_possible_deadlocks_apart_from_certain_ones():
 
     assert text.startswith("Stuck: both rollouts may get stuck.")
     assert "data/kafka: not as things are, but a new pod of" in text
+
+
+@pytest.mark.parametrize(
+    ("line", "hint"),
+    [
+        ("--requests mem=200Gi", "did you mean memory?"),
+        ("--limits memroy=1Gi", "did you mean memory?"),
+        ("--requests cpu=1,Memory=1Gi", "did you mean memory?"),
+        ("--requests cpus=2", "did you mean cpu?"),
+        ("--requests cpu=max,mem=1Gi", "did you mean memory?"),
+        ("--requests gpu=1", "or DOMAIN/NAME, such as nvidia.com/gpu"),
+    ],
+)
+def test_name_that_is_no_resource_is_an_error(line, hint):
+    answer = upgrade(f"deploy/web {line}")
+
+    assert (answer.code, answer.out) == (2, "")
+    assert hint in flat(answer.err)
+
+
+@pytest.mark.parametrize(
+    ("line", "said"),
+    [
+        ("--partition x", "--partition must be a whole number"),
+        ("--partition -1", "--partition must be at least 0"),
+        ("--partition 9999999999", "--partition must be at most 2147483647"),
+        ("--stop-seconds x", "--stop-seconds must be a number"),
+    ],
+)
+def test_bad_number_gets_a_plain_sentence(line, said):
+    assert upgrade(f"sts/db {line}").err.splitlines()[0] == f"error[usage]: {said}"
+
+
+@pytest.mark.parametrize(
+    ("amount", "opening"),
+    [
+        ("2", "Caution: Deployment prod/web would get 2 bytes of memory."),
+        ("512", "Caution: Deployment prod/web would get 512 bytes of memory."),
+        ("512m", "Caution: Deployment prod/web would get 512m of memory."),
+        ("134217728", "OK: "),
+        ("0", "OK: "),
+    ],
+)
+def test_memory_request_of_a_few_bytes_calls_for_caution(amount, opening):
+    answer = upgrade(f"deploy/web --limits cpu=4 --requests cpu=100m,memory={amount}")
+
+    assert answer.code == 0
+    assert flat(answer.out).startswith(opening)

@@ -6,7 +6,7 @@ ignores, and a memory request of `512m` in place of `512Mi`. These risks give th
 
 from collections.abc import Iterator
 
-from kschedx.base.words import inflect, noun_and_names
+from kschedx.base.words import format_count, inflect, noun_and_names
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import RiskOrigin
@@ -14,10 +14,10 @@ from kschedx.changes.verdicts.risk import DRAIN, Risk, RiskCode, RiskTopic
 from kschedx.diagnosis.explain.remark import ignored_fields_sentence
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.quantity import MEMORY, to_milli
+from kschedx.model.api.quantity import MEMORY, to_whole_units
 from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.cluster.ownership import template_of
-from kschedx.model.ecosystem.kubelet import likely_intended_memory
+from kschedx.model.cluster.start_obstacles import is_too_little_memory
 from kschedx.replay.apiserver.write import Write
 
 
@@ -68,28 +68,33 @@ def _has_requests(item: Object | None) -> bool:
 
 
 def _tiny_memory_risks(change: ChangeResult) -> Iterator[Risk]:
-    """Yield a risk for each memory request such as "512m" that the change introduces."""
+    """Yield a risk for each memory request such as "512m" or "512" that the change introduces."""
     for target in change.targets:
         name = target.shown_name
         new_amounts = _tiny_memory_requests(target.item) - _tiny_memory_requests(target.before)
         for amount in sorted(new_amounts):
-            cause = "the unit m is a thousandth of a byte, and Mi is a mebibyte"
-            origin = RiskOrigin(name, f"{name} would get {amount} of memory", cause, about=amount)
+            if amount.endswith("m"):
+                size = amount
+                cause = "the unit m is a thousandth of a byte, and Mi is a mebibyte"
+            else:
+                size = format_count(to_whole_units(amount), "byte")
+                cause = "a plain number means bytes, and Mi is a mebibyte"
+            origin = RiskOrigin(name, f"{name} would get {size} of memory", cause, about=amount)
             yield Risk.of(RiskCode.SIDE_EFFECT, RiskTopic.OTHER, origin)
 
 
 def _tiny_memory_requests(item: Object | None) -> set[str]:
-    """Return the workload's memory requests that have the unit "m" and are below 1Mi."""
+    """Return the workload's memory requests that have the unit "m" or none, and are below 1Mi."""
     if not item:
         return set()
     amounts: set[str] = set()
     for container in template_of(item).spec.containers:
         resources = container.resources
         # With the same typo in its limit, the container does not even start: a worse risk.
-        if likely_intended_memory(str(resources.limits.get(MEMORY))):
+        if is_too_little_memory(resources.limits.get(MEMORY, 0)):
             continue
         amount = str(resources.requests.get(MEMORY, ""))
-        if amount.endswith("m") and to_milli(amount) < to_milli("1Mi"):
+        if amount.removesuffix("m").replace(".", "").isdecimal() and is_too_little_memory(amount):
             amounts.add(amount)
     return amounts
 
