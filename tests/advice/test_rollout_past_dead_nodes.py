@@ -2,30 +2,38 @@
 
 import pytest
 
-from tests.advice.cards import asked
+from tests.advice.cards import asked, output_of
 from tests.replay.simulate.clusters import daemon_set, node
+from tests.screens import Screen
 
 UNREACHABLE = "node.kubernetes.io/unreachable"
 UP = ["b1", "b2", "b3", "b4"]
 DOWN = ["a1", "a2"]
+UPGRADE = ("simulate-upgrade", "ds/agent", "--image", "app:2")
+SKIPPED = "a1 and a2 are down, and are not updated until they are back"
 
 
 def dead(name):
     item = node(name)
     item["status"]["conditions"] = [{"type": "Ready", "status": "Unknown"}]
-    return item | {"spec": {"taints": [{"key": UNREACHABLE, "effect": "NoExecute"}]}}
+    taints = [{"key": UNREACHABLE, "effect": effect} for effect in ("NoSchedule", "NoExecute")]
+    return item | {"spec": {"taints": taints}}
 
 
-def fixes_with(max_unavailable):
+def cluster_with(max_unavailable, toleration):
     rolling = {"maxUnavailable": max_unavailable}
     strategy = {"updateStrategy": {"type": "RollingUpdate", "rollingUpdate": rolling}}
     agent, *pods = daemon_set("agent", "100m", *DOWN, *UP, workload_spec=strategy)
     for pod_spec in (agent["spec"]["template"]["spec"], *(pod["spec"] for pod in pods)):
-        pod_spec["tolerations"] = [{"operator": "Exists"}]
+        pod_spec["tolerations"] = [{"operator": "Exists", **toleration}]
     for pod in pods[: len(DOWN)]:
         pod["status"]["conditions"] = [{"type": "Ready", "status": "False"}]
     nodes = [*(dead(name) for name in DOWN), *map(node, UP)]
-    card = asked([*nodes, agent, *pods], "simulate-upgrade", "ds/agent", "--image", "app:2")
+    return [*nodes, agent, *pods]
+
+
+def fixes_with(max_unavailable, **toleration):
+    card = asked(cluster_with(max_unavailable, toleration), *UPGRADE)
     return [fix for fix in card.shown if "maxUnavailable" in fix.action]
 
 
@@ -40,3 +48,19 @@ def test_limit_is_raised_by_the_number_of_dead_nodes(limit, raised):
 
 def test_limit_that_already_reaches_the_other_nodes_is_not_raised():
     assert fixes_with(3) == []
+
+
+def test_complete_rollout_names_the_nodes_that_it_leaves_out():
+    screen = Screen.of(output_of(cluster_with(3, {"effect": "NoExecute"}), *UPGRADE))
+
+    assert screen.verdict.startswith("OK: ")
+    assert screen.rows["Nodes"] == SKIPPED
+    assert "Unsure" not in screen.rows
+
+
+def test_fix_that_completes_the_rollout_names_them_too():
+    (fix,) = fixes_with(1, effect="NoExecute")
+
+    assert "maxUnavailable to 3 " in fix.action
+    assert fix.is_complete
+    assert SKIPPED in fix.text

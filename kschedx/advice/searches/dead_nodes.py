@@ -1,8 +1,9 @@
 """Proposes a higher maxUnavailable for a DaemonSet whose rollout waits for nodes that are down.
 
 The pods on such nodes count as unavailable. Once they use up maxUnavailable, no other pod is
-replaced. A higher value lets the rollout reach the nodes that are up. It still does not complete
-until the others are back, so the usual search, which wants a complete rollout, would not keep it.
+replaced. A higher value lets the rollout reach the nodes that are up. If the pods tolerate all
+taints, it still does not complete until the others are back. So the usual search, which wants a
+complete rollout, would not keep it.
 """
 
 from __future__ import annotations
@@ -13,6 +14,8 @@ from typing import TYPE_CHECKING
 from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.stop_old_pod_first import ChangeStrategy
 from kschedx.advice.trials.search import ProposedEdits
+from kschedx.changes.scenarios.rollout.summary import skipped_node_rows
+from kschedx.diagnosis.rows.row import Label
 from kschedx.model.cluster.references import ObjectIdentity
 
 if TYPE_CHECKING:
@@ -26,7 +29,7 @@ def pass_dead_nodes(goal: GoalSearch) -> Iterator[Fix]:
     run = goal.rollout.worst
     item = run.item
     down = len(run.on_dead_nodes)
-    up = run.wanted - down
+    up = run.wanted - len(set(run.on_dead_nodes).difference(run.skipped_dead_nodes))
     if not (down and item.has_simple_rollout) or run.updated >= up:
         return
     # That many of the other nodes are updated at a time as if no node were down.
@@ -37,4 +40,4 @@ def pass_dead_nodes(goal: GoalSearch) -> Iterator[Fix]:
     proposed = ProposedEdits((ChangeStrategy(ObjectIdentity.of(item), change),), is_exact=True)
     rollout = goal.simulate(proposed).rollout
     if rollout is not None and rollout.worst.updated == up:
-        yield goal.tested(proposed)
+        yield goal.tested(proposed).with_rows(*skipped_node_rows(rollout.worst, Label.NOTE))

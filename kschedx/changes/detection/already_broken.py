@@ -102,6 +102,8 @@ def _if_troubled(owner: Owner, initial: InitialState) -> Workload | None:
     if workload is None or initial.store.parent_of(owner):
         return None
     pods = active_pods_of(owner, initial.store)
+    if workload.one_per_node:  # no change of a DaemonSet repairs its pod on a node that is down
+        pods = [live for live in pods if live.node not in initial.dead_nodes]
     lacks_pods = len(pods) < workload.desired_pods or not all(live.ready for live in pods)
     is_rolling_out = isinstance(workload, Rollable) and is_under_way(workload, initial.snapshot)
     return workload if lacks_pods or is_rolling_out else None

@@ -22,10 +22,12 @@ from typing import Any, Self
 from kschedx.base.record import Record, cached_property, field, replace
 from kschedx.base.words import join_few_names
 from kschedx.model.api.pod import Pod
+from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.attachments import AttachedElsewhere
 from kschedx.model.cluster.clock import Timing
+from kschedx.model.cluster.daemon_pods import DaemonNodeFilter
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.pod_creation import CreationRefusal
 from kschedx.model.cluster.quotas import POD_OBJECTS, QuotaRefusal
@@ -342,6 +344,23 @@ class SimulatedRollout(Record, dict=True):
     def on_dead_nodes(self) -> list[str]:
         """The nodes on which the rollout waits for a pod, and whose kubelets do not respond."""
         return sorted({live.node for live in self.not_ready} & set(self.world.initial.dead_nodes))
+
+    @property
+    def skipped_dead_nodes(self) -> list[str]:
+        """The nodes that are down and keep an old pod of a DaemonSet, but are to get no new one.
+
+        Such a node has a NoSchedule taint that the pods do not tolerate. The controller then leaves
+        it out of desiredNumberScheduled, so `kubectl rollout status` does not wait for it.
+        """
+        item = self.item
+        dead_nodes = self.world.initial.dead_nodes
+        if not (dead_nodes and isinstance(item, DaemonSet)):
+            return []
+        pods = [live for live in self.world.store.pods_of_workload(self.owner) if not live.terminal]
+        updated = {live.key for live in self.controller.updated_pods(pods)}
+        with_old_pod = {live.node for live in pods if live.key not in updated}
+        eligible = DaemonNodeFilter.of(item).names_in(self.world.cluster)
+        return sorted(with_old_pod.intersection(dead_nodes).difference(eligible))
 
     @cached_property
     def wanted(self) -> int:

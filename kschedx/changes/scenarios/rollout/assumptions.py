@@ -142,7 +142,11 @@ def _assumptions_on_pods(simulated: SimulatedRollout) -> Iterator[str]:
         pods = world.initial.store.pods_of_workload(simulated.owner)
         supplied = world.initial.unready.supplied_in(world.snapshot)
         waiting = (live for live in pods if live.active and live.node and not live.ready)
-        unready = [live.key for live in waiting if live not in supplied]
+        # A pod on a node that is down says nothing about the application.
+        dead_nodes = world.initial.dead_nodes
+        unready = [
+            live.key for live in waiting if live not in supplied and live.node not in dead_nodes
+        ]
         # After a rollback, the Ready pods of the old revision say more than the failing ones.
         if unready and not returns_to_running_revision(simulated.item, world.initial.snapshot):
             verb = inflect(len(unready), "is", "are")

@@ -73,6 +73,7 @@ class RolloutSummarizer(Record, dict=True):
             summary = self._explain_hold()
         else:
             summary = self._describe_completion().with_rows(*self._room_rows())
+            summary = summary.with_rows(*skipped_node_rows(self.rollout, Label.NODES))
         summary = replace(summary, dips=tuple(self._dip_rows()))
         return summary.with_rows(*self._harm_rows(), *self._method_rows(), *self._doubt_rows())
 
@@ -268,6 +269,14 @@ class RolloutSummarizer(Record, dict=True):
             refusal = next(iter(control_plane.refusals.for_workload(rollout.item, admission)), None)
             if refusal is not None:
                 yield Row(Label.THEN, f"its new pods may be refused: {refusal.message}")
+
+
+def skipped_node_rows(rollout: SimulatedRollout, label: Label) -> Iterator[Row]:
+    """Yield a row on the nodes that a DaemonSet's complete rollout leaves out, as they are down."""
+    if nodes := rollout.skipped_dead_nodes:
+        are_down = inflect(len(nodes), "is down, and is", "are down, and are")
+        they_are = inflect(len(nodes), "it is", "they are")
+        yield Row(label, f"{join_few_names(nodes)} {are_down} not updated until {they_are} back")
 
 
 def _replaced_image(old_pods: Iterable[LivePod], template: PodTemplate) -> str:
