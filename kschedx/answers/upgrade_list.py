@@ -284,12 +284,14 @@ def _with_cause_of_verdict(summary: RolloutSummary, report: RolloutReport) -> Ro
     """Return the summary with the reason that the workload's full report gives for its verdict.
 
     A rollout that is not stuck may still have a risk. The first risk then becomes the `cause`,
-    unless it only says that the rollout is held, as by a pause.
+    unless it only says that the rollout is held, as by a pause. A hold is named after a worse risk.
     """
     risks = report.assessment.risks
     cause = summary.cause
     if risks and not summary.outcome.finding and risks[0].code is not RiskCode.HELD:
         cause = risks[0].message
+        if summary.outcome is RolloutOutcome.HELD and summary.cause:
+            cause = f"{cause}. It is also held: {summary.cause}"
     assumption_rows = tuple(row for row in report.rows if row.label is Label.ASSUMES)
     return replace(
         summary, cause=cause, rows=assumption_rows if risks else (), ends_well=report.ends_well

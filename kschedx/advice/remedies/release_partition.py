@@ -14,7 +14,7 @@ from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trials.remedy_search import Proposal
 from kschedx.advice.trials.search import ProposedEdits
 from kschedx.changes.scenarios.rollout.deadlock import DeadlockCause
-from kschedx.changes.verdicts.risk import RiskCode
+from kschedx.changes.verdicts.risk import Risk, RiskCode
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.snapshot.snapshot import key_of
 
@@ -39,6 +39,11 @@ def is_held_by_partition(rollout: StuckRollout) -> bool:
     return has_partition and bool(run.held_by) and run.lasting_wait is None
 
 
+def is_gap_of_held_workload(risk: Risk, held: Risk) -> bool:
+    """Return whether `risk` is a temporary lack of Ready pods in the workload that is `held`."""
+    return risk.code is RiskCode.OUTAGE and risk.workload == held.workload
+
+
 def _release(rollout: StuckRollout) -> ProposedEdits:
     return ProposedEdits((ReleasePartition(key_of(rollout.item), 0),), is_exact=True)
 
@@ -46,6 +51,13 @@ def _release(rollout: StuckRollout) -> ProposedEdits:
 def _propose(goal: GoalSearch) -> Iterator[Proposal]:
     if goal.rollout is not None and is_held_by_partition(goal.rollout):
         yield _release(goal.rollout)
+
+
+def repeated_gap_rows(goal: GoalSearch) -> Iterator[Row]:
+    """Yield a row if the goal is to release a rollout whose first pods cause a gap already."""
+    gaps = (risk for risk in goal.known_risks if is_gap_of_held_workload(risk, goal.risk))
+    if goal.risk.code is RiskCode.HELD and any(gaps):
+        yield Row(Label.HARM, "each further pod may cause the same drop in Ready pods")
 
 
 def obstacle_behind_partition(goal: GoalSearch) -> Row | None:

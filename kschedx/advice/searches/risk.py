@@ -26,8 +26,10 @@ from kschedx.advice.remedies.drains.remedy import advice_for_drain
 from kschedx.advice.remedies.manifest_steps import manual_fixes_for_origin
 from kschedx.advice.remedies.new_nodes.room_for_change import later_obstacle
 from kschedx.advice.remedies.release_partition import (
+    is_gap_of_held_workload,
     is_held_by_partition,
     obstacle_behind_partition,
+    repeated_gap_rows,
 )
 from kschedx.advice.remedies.repair_failed_nodes import (
     advice_for_failure,
@@ -141,6 +143,7 @@ class ChangeSearch(FixSearch):
         solved = solve_goal(goal, review)
         stuck = goal.rollout
         harmless = [_in_context(fix, goal) for fix in solved if not fix.harm]
+        harmless = [fix.with_rows(*repeated_gap_rows(goal)) for fix in harmless]
         if stuck is not None and goal.risk.code is not RiskCode.HELD:
             harmless += (_in_context(fix, goal) for fix in pass_dead_nodes(goal))
             harmless += advice_for_rollout(stuck, [fix for fix in solved if not fix.harm])
@@ -273,14 +276,17 @@ def goals_of(result: ChangeResult, *, wants_all: bool) -> Iterator[GoalSearch]:
     if is_drain_stuck or any(rollout.outcome.finding for rollout in result.rollouts):
         return
 
-    for rollout in result.rollouts:
-        # While there is a worse risk, it is no advice to let the change reach more pods.
-        is_worst = risks[0].code is RiskCode.HELD and risks[0].part == rollout.worst.owner
-        if is_worst and is_held_by_partition(rollout.stuck):
-            run = rollout.worst.scenario.whole(rollout.worst)
-            yield make_goal(risks[0], run, rollout=rollout.stuck)
-
-    for risk in risks:
+    held = {r.worst.owner: r for r in result.rollouts if is_held_by_partition(r.stuck)}
+    for position, risk in enumerate(risks):
+        # It is no advice to let the change reach more pods if it has a worse risk, except for a
+        # gap that ends by itself, and that no earlier goal has a fix for.
+        if (
+            risk.code is RiskCode.HELD
+            and (held_rollout := held.get(risk.part))
+            and all(is_gap_of_held_workload(worse, risk) for worse in risks[:position])
+        ):
+            run = held_rollout.worst.scenario.whole(held_rollout.worst)
+            yield make_goal(risk, run, rollout=held_rollout.stuck)
         # The outage of a webhook names no workload, but the goal finds the one that serves it.
         has_owner = risk.workload is not None or risk.code is RiskCode.OUTAGE
         # Other risks with an origin get their fixes from the origin's problem instead.

@@ -1,7 +1,7 @@
 """A partition that holds a rollout names the pods that it keeps, and a simulated fix lowers it."""
 
 from tests.advice.cards import answer_of, asked, output_of, tried
-from tests.replay.simulate.clusters import node, pod, stateful_set
+from tests.replay.simulate.clusters import budget, node, pod, stateful_set
 from tests.screens import Screen, flat
 
 NODES = [node("n1"), node("n2"), node("n3")]
@@ -75,3 +75,15 @@ def test_lower_partition_does_not_hide_an_eviction():
     said = [screen.do_not, *(fix.rows.get("Harm", "") for fix in screen.fixes)]
     assert any("big" in text for text in said)
     assert all("big" in fix.rows["Harm"] for fix in screen.fixes)
+
+
+def test_partition_keeps_its_fix_and_its_mention_beside_a_broken_budget():
+    items = [*NODES, *DB, budget("db", "db", minAvailable=3)]
+
+    screen = Screen.of(output_of(items, *UPGRADE))
+
+    assert screen.verdict.startswith("Unsafe: StatefulSet default/db would be below its budget")
+    (fix,) = screen.fixes
+    assert '"partition":0' in fix.commands[0]
+    assert "the same drop in Ready pods" in fix.rows["Harm"]
+    assert "partition 2" in flat(output_of(items, "simulate-upgrade", "--all"))
