@@ -35,7 +35,7 @@ from kschedx.replay.simulate.outcome import Outcome
 
 _COMMAND_LABELS: Final = (Label.RUN, Label.WAIT, Label.CHECK)
 _MAX_ACTION_WORDS: Final = 25
-"""The most words that a line of action may have with "To keep that from coming back"."""
+"""The most words that a line of action may have with "Or, for a lasting fix"."""
 
 
 class Relation(enum.Enum):
@@ -313,9 +313,10 @@ class Fix(Record):
     def action_after_others(self) -> str:
         """The line of action for a fix that is not the first, as in "Or uncordon n1"."""
         if self.relation is Relation.LASTING:
-            line = f"To keep that from coming back, {self.action_as_clause}"
-            is_short = len(line.split()) <= _MAX_ACTION_WORDS
-            return line if is_short else f"Lasting fix: {self.action_as_clause}"
+            # It was simulated by itself, so it takes the place of the first fix.
+            line = f"Or, for a lasting fix, {self.action_as_clause}"
+            if len(line.split()) <= _MAX_ACTION_WORDS:
+                return line
         word = "Also" if self.relation is Relation.FOLLOW_UP else "Or"
         return f"{word} {self.action_as_clause}"
 

@@ -13,6 +13,7 @@ the edit that `kschedx preempt` has found or was asked about, and None for other
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
+from kschedx.advice.edits.corrections import CorrectValue
 from kschedx.advice.edits.edit import Edit, PodEdit
 from kschedx.advice.edits.nodes import LabelNodes, NodeEdit
 from kschedx.advice.edits.other_request import LowerOtherRequest
@@ -172,6 +173,18 @@ def corrects_mistake(candidate: Fix) -> bool:
     return isinstance(candidate.edits[0], CorrectChange) and candidate.edits[0].corrects_misspelling
 
 
+def restores_intent(candidate: Fix, problem: Problem) -> bool:
+    """Return whether the candidate only makes the user's planned change what it was meant to be.
+
+    Besides a correction of a manifest or command, that is one of a value in a simulated template.
+    """
+    only_corrects = all(isinstance(edit, CorrectValue) for edit in candidate.edits)
+    is_typo = only_corrects and all(edit.corrects_misspelling for edit in candidate.edits)
+    return corrects_mistake(candidate) or (
+        is_typo and problem.is_foreseen and candidate.solves_problem
+    )
+
+
 def _rank_by_user_intent(candidate: Fix, problem: Problem) -> int:
     """Return 2 for a fix that the user asked for or meant, 1 for a correction, and otherwise 0.
 
@@ -184,7 +197,7 @@ def _rank_by_user_intent(candidate: Fix, problem: Problem) -> int:
     is_asked = candidate.edits == (problem.asked_priority,)
     if is_meant or (is_asked and not passes_shortage_on(candidate, problem)):
         return 2
-    return int(corrects_mistake(candidate))
+    return int(restores_intent(candidate, problem))
 
 
 def _places_within_reach(candidate: Fix, before: Sequence[Fix], problem: Problem) -> Iterator[int]:

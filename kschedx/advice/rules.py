@@ -25,7 +25,7 @@ from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.edits.workloads import SetStrategy
 from kschedx.advice.fix import Fix, Relation
 from kschedx.advice.fixes import LONGER_SEARCH
-from kschedx.advice.order import corrects_mistake
+from kschedx.advice.order import corrects_mistake, restores_intent
 from kschedx.advice.problem import Problem
 from kschedx.advice.remedies.diagnosis_steps import conditions
 from kschedx.advice.remedies.diagnosis_steps.unknown_fields import is_certain
@@ -221,7 +221,7 @@ def _is_last_resort(candidate: Fix, problem: Problem, others: Sequence[Fix]) -> 
     # Undoing the change that is to blame may cost pods, and a priority has rules of its own.
     if takes_back_culprit(candidate, problem) or (is_priority and problem.pod):
         return False
-    if corrects_mistake(candidate) or candidate.edits == (problem.asked_priority,):
+    if restores_intent(candidate, problem) or candidate.edits == (problem.asked_priority,):
         return False
     if _is_mildest_raised_limit(candidate, problem, others):
         return False

@@ -44,7 +44,7 @@ from kschedx.diagnosis.rows.row import Label, Row, in_label_order
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.api.scheduling import PriorityClass
+from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.accounting import resize_may_evict
@@ -230,10 +230,11 @@ def _check_priority(question: PreemptQuestion, snapshot: Snapshot) -> None:
     name = question.priority_class
     value = question.priority
     classes = snapshot.all(PriorityClass)
+    known_names = {*classes, *SYSTEM_PRIORITIES}
     if name and value is not None:
         raise UsageError("options-contradict", "give a priority or a PriorityClass, not both")
-    if name and name not in classes:
-        hint = did_you_mean(closest_names(name, classes, count=1))
+    if name and name not in known_names:
+        hint = did_you_mean(closest_names(name, sorted(known_names), count=1))
         if classes and not hint:
             hint = f"PriorityClasses: {join_all(sorted(classes)[:_MAX_CLASSES_IN_HINT])}"
         if name.removeprefix("-").isdigit():
@@ -254,7 +255,9 @@ def _assumed_priority(
     if question.priority is not None:
         return priority_edit(priority_of_value(pod, question.priority, snapshot), pod)
     if name := question.priority_class:
-        return priority_edit(Priority(snapshot.all(PriorityClass)[name].value, name), pod)
+        stored = snapshot.get(PriorityClass, name)
+        value = stored.value if stored else SYSTEM_PRIORITIES[name]
+        return priority_edit(Priority(value, name), pod)
     return None
 
 

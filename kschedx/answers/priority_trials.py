@@ -62,7 +62,7 @@ class PriorityTrials(Record, dict=True):
         `usable` names the nodes that the pod could run on if they had room.
         """
         priorities = self.priorities.priorities_to_try(attempt, usable)
-        return [priority_edit(priority, attempt.pod.pod) for priority in priorities]
+        return [priority_edit(priority, self.pod) for priority in priorities]
 
     def attempt(self, edit: RaisePriority | None) -> Attempt:
         """Run one scheduling cycle for the pod, with the edit's priority, or with None its own."""

@@ -51,7 +51,7 @@ def test_budget_blocks_the_next_drain_unless_it_is_loosened(answer):
     assert lasts == {"restart-elsewhere": False, "scale-up": False, "allow-one-eviction": True}
     assert restart.rows["Lasts"] == "no: the budget blocks the next node's drain again"
     assert scale.rows["Lasts"].startswith("no: without the extra replica")
-    assert loosen.action.startswith("To keep that from coming back, set maxUnavailable 1")
+    assert loosen.action.startswith("Or, for a lasting fix, set maxUnavailable 1")
     assert "Lasts" not in loosen.rows
 
 

@@ -23,8 +23,8 @@ def test_job_that_loses_a_run_is_a_cost_and_the_priority_leads():
     assert form_faults(screen) == []
     card = Screen.of(screen)
     assert card.verdict == (
-        "Not at its priority of 100, but with a new PriorityClass of value 500: Job etl/backfill "
-        "gets a node, and 1 pod is evicted."
+        "A priority of 100 is too low, but with a new PriorityClass of value 500, Job "
+        "etl/backfill gets a node, and 1 pod is evicted."
     )
     assert [*card.victims.values()] == ["100 ip-10-0-15-24 stays Pending; loses 5h of work"]
     assert "Chance picks the victim" in screen
@@ -283,7 +283,7 @@ def test_priority_leads_if_its_victim_gets_another_node():
 
     screen = answer(items, "preempt deploy/web").screen
 
-    assert screen.verdict.startswith("Not at its priority of 0, but with a new ")
+    assert screen.verdict.startswith("A priority of 0 is too low, but with a new ")
     assert [*screen.victims.values()] == ["0 a moves to b; its only pod"]
     assert screen.fixes[0].action.startswith("Raise the priority")
 

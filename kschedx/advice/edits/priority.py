@@ -72,6 +72,8 @@ class AllowPreemption(RaisePriority):
 
     def rows(self, wording: Wording) -> Iterator[Row]:
         yield from super().rows(wording)
+        if self.priority < wording.pod.priority:
+            yield Row(Label.NOTE, f"that lowers its priority from {wording.pod.priority}")
         note = "the class must have preemptionPolicy PreemptLowerPriority, which is the default"
         yield Row(Label.NOTE, note, is_detail=True)
 

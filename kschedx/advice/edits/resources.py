@@ -143,17 +143,15 @@ class LowerRequest(LowerAmount, PodEdit):
     replaces_default: bool = False
     """Whether the container states no request, and gets the default of a LimitRange."""
     keeps_limit: bool = False
-    """Whether a limit that equals the request stays as it is.
-
-    This is set for the pods of operators, because kschedx's model of an operator is verified only
-    for a change of requests, and not of limits.
-    """
+    """Whether an equal limit stays: for an operator's pods, only new requests are verified."""
     is_unused: bool = False
     """Whether the measured usage of the workload's pods shows that they need no more."""
     lowers_pod_request: bool = False
     """Whether the pod-level request follows, as the API server sums it from the containers."""
     earlier: int = 0
     """The request before the workload's change raised it; 0 if that is not known."""
+    had_limit: bool = False
+    """Whether the container had the same limit before that change, so that the limit can stay."""
 
     @property
     def keeps_part_of_increase(self) -> bool:
@@ -167,8 +165,9 @@ class LowerRequest(LowerAmount, PodEdit):
 
     @property
     def takes_nothing_away(self) -> bool:
-        """Whether the higher amount is a typo or a default, or is unneeded as `precedent` shows."""
-        return bool(self.corrects_unit or self.precedent or self.replaces_default)
+        """Whether the higher amount is a typo or a default, or the pods have run without it."""
+        is_mistake = self.corrects_unit or self.replaces_default
+        return is_mistake or bool(self.precedent) or 0 < self.earlier == self.after
 
     @property
     def corrects_misspelling(self) -> bool:
@@ -179,12 +178,10 @@ class LowerRequest(LowerAmount, PodEdit):
 
     def for_more_pods(self, pods: int) -> Self:
         """Return the deepest cut that does no harm, which leaves the most room for more pods."""
-        amounts = lower_request_amounts(self.resource, self.before)
         if self.corrects_unit or self.precedent:
             return self  # the right amount is known
-        harmless = (
-            amount for amount in amounts if amount * 2 >= self.before or self.replaces_default
-        )
+        amounts = lower_request_amounts(self.resource, self.before)
+        harmless = (after for after in amounts if after * 2 >= self.before or self.replaces_default)
         return replace(self, after=min((self.after, *harmless)))
 
     @property
@@ -295,6 +292,7 @@ class LowerRequest(LowerAmount, PodEdit):
         if not 0 < after < before:
             return None
         cut = replace(self, container=container.name, before=before, after=after, earlier=0)
+        cut = replace(cut, had_limit=False)
         # Only `self` has been checked for harm, so the new cut must not be of a worse kind.
         return cut if cut.remedy <= self.remedy or self.takes_nothing_away else None
 
@@ -316,7 +314,7 @@ class LowerRequest(LowerAmount, PodEdit):
         if self.resource not in _OVERCOMMITTABLE:
             # For devices and huge pages, the API server requires the limit to equal the request.
             return self.resource in container.resources.limits
-        limit_stays = self.replaces_default or self.keeps_limit
+        limit_stays = self.replaces_default or self.keeps_limit or self.had_limit
         return self.equals_limit(container.resources) and not limit_stays
 
     def command(self, template: Pod, workload: Sequence[str]) -> CommandLine:

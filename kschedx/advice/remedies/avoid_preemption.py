@@ -14,6 +14,7 @@ from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.remedies.moves import remedy as moves
 from kschedx.advice.remedies.new_nodes import remedy as new_nodes
+from kschedx.advice.remedies.put_back import had_same_limit
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedies.stop_old_pod_first import strategies_without_surge
 from kschedx.advice.remedy_kinds import RemedyKind
@@ -124,8 +125,13 @@ def _smaller_requests(workload: Workload, stored: Workload | None) -> Iterator[L
             else:
                 unit = smallest_amount(resource)
                 lower = request // _FIRST_CUT_DIVISOR // unit * unit
-            if 0 < lower < request:
-                yield LowerRequest(resource, request, lower, container.name)
+            if not 0 < lower < request:
+                continue
+            cut = LowerRequest(resource, request, lower, container.name)
+            if stored and old is not None:
+                had_limit = had_same_limit(container, stored.template.spec, resource)
+                cut = replace(cut, earlier=lower, had_limit=had_limit)
+            yield cut
 
 
 REMEDY: Final = Remedy(

@@ -25,7 +25,8 @@ from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import replace
 from kschedx.base.words import join_all
 from kschedx.diagnosis.explain.obstacles.obstacle import PodObstacle
-from kschedx.model.api.pod import Pod, PodSpec, PodTemplate
+from kschedx.model.api.pod import Container, Pod, PodSpec, PodTemplate
+from kschedx.model.api.quantity import scheduler_amount
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.mutations.mutation import containers_of
@@ -200,7 +201,19 @@ def cuts_back_to(
                 precedent="it requested before the change",
                 followers=init_containers_following(pod, container.name, snapshot),
                 keeps_limit=bool(operator_of_pod(pod, snapshot)),
+                had_limit=had_same_limit(container, earlier, resource),
             )
+
+
+def had_same_limit(container: Container, earlier: PodSpec, resource: str) -> bool:
+    """Return whether the container has a limit for the resource, and had the same in `earlier`."""
+    limit = container.resources.limits.get(resource)
+    return limit is not None and any(
+        scheduler_amount(resource, old.resources.limits.get(resource, 0))
+        == scheduler_amount(resource, limit)
+        for old in containers_of(earlier)
+        if old.name == container.name
+    )
 
 
 def _are_all_pod_edits(edits: Edits) -> bool:

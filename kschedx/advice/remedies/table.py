@@ -23,6 +23,7 @@ class RemedyEntry(NamedTuple):
 
 REMEDIES: Final = (
     RemedyEntry("provide_keys", only_for_risks=True),
+    RemedyEntry("correct_slip", only_for_risks=True),
     RemedyEntry("raise_backoff_limit", only_for_risks=True),
     RemedyEntry("avoid_preemption", only_for_risks=True),
     RemedyEntry("repair_failed_nodes", only_for_risks=True),

@@ -161,6 +161,11 @@ class Assessment(Record):
             return as_sentence(destroyed.part_of or destroyed.clause)
         if same_risks := self._risks_named_with_worst:
             return f"{same_risk_clause(worst, same_risks)}."
+        subjects = {r.workload for r in self.risks if r.effect and r.effect.is_subject}
+        if len(self._other_workloads) == 1 and self._other_workloads <= subjects:
+            # "1 more workload" would be read as another one than that which the user changes.
+            (subject,) = self._other_workloads
+            return f"{subject} is affected too."
         if count := len(self._other_workloads):
             others = format_count(count, "more workload" if worst.workload else "workload")
             return f"{others} {inflect(count, 'is', 'are')} affected."

@@ -378,9 +378,8 @@ class PreemptReport(PodReport, kw_only=True):
         result = self._describe_result()
         if self.is_class_assumed or self._answer == "No":
             return f"{cannot_evict} With {higher.priority_text}, {result}"
-        return (
-            f"Not at its priority of {self.pod.priority}, but with {higher.priority_text}: {result}"
-        )
+        too_low = f"A priority of {self.pod.priority} is too low"
+        return f"{too_low}, but with {higher.priority_text}, {result}"
 
     @property
     def _assumed_class(self) -> str:

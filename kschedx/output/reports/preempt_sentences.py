@@ -24,12 +24,16 @@ _IS_GONE: Final = ("is {then}gone for good", "are {then}gone for good")
 _STAYS_SHORT: Final = ("{then}stays short of pods", "{then}stay short of pods")
 _MAY_STAY_DOWN: Final = ("may {then}stay down", "may {then}stay down")
 _MAY_STAY_SHORT: Final = ("may {then}stay short of pods", "may {then}stay short of pods")
+_MAY_FAIL: Final = ("may {then}fail", "may {then}fail")
+_MAY_BE_GONE: Final = ("may {then}be gone for good", "may {then}be gone for good")
 _LASTING_HARMS: Final = (
     _STAYS_DOWN,
     _FAILS,
     _IS_GONE,
     _STAYS_SHORT,
     _MAY_STAY_DOWN,
+    _MAY_FAIL,
+    _MAY_BE_GONE,
     _MAY_STAY_SHORT,
 )
 """The words for lasting harm to one workload and to several, the worst first."""
@@ -96,11 +100,14 @@ def _lasting_harms(
             yield effect.workload, _STAYS_SHORT
         else:
             yield effect.workload, _MAY_STAY_DOWN if effect.ends_down else _MAY_STAY_SHORT
-    for line in () if table.chance else table.pods:
+    for line in table.pods:
+        loss = losses.get(line.workload)
+        # If chance picks the victims, the table has only one run, and others may spare this pod.
+        is_certain = not table.chance or bool(loss and loss.fewest_pending)
         if line.aftermath is Aftermath.FAILS_JOB:
-            yield line.workload, _FAILS
+            yield line.workload, _FAILS if is_certain else _MAY_FAIL
         elif line.aftermath is Aftermath.GONE:
-            yield line.workload, _IS_GONE
+            yield line.workload, _IS_GONE if is_certain else _MAY_BE_GONE
 
 
 def _name(workload: ObjectName) -> str:

@@ -33,10 +33,10 @@ from kschedx.replay.simulate.world import World
 MAX_NODES_FOR_SAMPLING: Final = 50
 """The size of the largest cluster for which orders of events are sampled."""
 _MAX_SAMPLES: Final = 160
-_SAMPLES_WITHOUT_CHANGE: Final = 16
+SAMPLES_WITHOUT_CHANGE: Final = 16
 """The fewest samples in a row that must show no new harm before a search is settled."""
 _SAMPLES_PER_OUTCOME: Final = 4
-"""The number of samples added to `_SAMPLES_WITHOUT_CHANGE` for each distinct harm found."""
+"""The number of samples added to `SAMPLES_WITHOUT_CHANGE` for each distinct harm found."""
 _SHARE_OF_WORK: Final = 2.5
 """The computing budget of one search, as a multiple of `MAX_EXTRA_WORK` in `base/work.py`."""
 _QUICK_SECONDS: Final = Fraction(1, 2)
@@ -145,7 +145,7 @@ class VictimSearch:
         )
         if not (self._harm.losses and victims_may_vary):
             return True
-        needed = _SAMPLES_WITHOUT_CHANGE + _SAMPLES_PER_OUTCOME * len(self._distinct_harms)
+        needed = SAMPLES_WITHOUT_CHANGE + _SAMPLES_PER_OUTCOME * len(self._distinct_harms)
         return self._sample_count - self._last_sample_with_new_harm >= needed
 
     def must_stop(self) -> bool:

@@ -71,9 +71,13 @@ def sample_effects(
 
     is_out_of_work = extra_work_limit_in_allowance(_SHARE_IF_LARGE if is_large else _SHARE_OF_WORK)
     max_samples = _MAX_ORDERS_IF_LARGE - len(known) if is_large else _MAX_SAMPLES
+    # A rare order of several preemptions may hit a further pod. Look for it as long as the search
+    # for victims does, whose result `kschedx preempt` shows beside these effects.
+    has_several_preemptions = first.world.evictions.total() > 1
+    patience = chance.SAMPLES_WITHOUT_CHANGE if has_several_preemptions else _SAMPLES_WITHOUT_CHANGE
     samples_at_last_change = 0
     for number in range(max_samples):
-        has_settled = number - samples_at_last_change >= _SAMPLES_WITHOUT_CHANGE
+        has_settled = number - samples_at_last_change >= patience
         if is_out_of_work() or has_settled:
             break
         # Both forms decide choices, such as between equally good nodes, by the same seed. Only

@@ -158,7 +158,8 @@ def test_budget_behind_a_missing_option_is_named():
     assert got.has("Then", "--delete-emptydir-data", "Deployment default/cache")
     assert got.report["blockingBudgets"] == ["default/web"]
     assert " ".join(got.report["fixes"][0]["sentences"]).count("emptyDir data") == 1
-    assert got.screen.fixes[1].action.startswith("Lasting fix: ")
+    assert got.screen.fixes[1].action.startswith("Or")
+    assert "Lasts" not in got.screen.fixes[1].rows
 
 
 def test_room_for_evicted_pods_does_not_hide_the_loss_of_a_pod_without_a_controller():

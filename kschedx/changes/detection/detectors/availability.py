@@ -253,7 +253,7 @@ class _WorkloadRisks(Record, dict=True):
         # If the workload stays short of pods, the note of its loss says "preempted" already.
         is_preempted = Disruption.PREEMPTED in effect.disruptions
         if code is RiskCode.OUTAGE and is_preempted and not effect.ends_with_fewer_pods:
-            note = f"preempted, {note}"
+            note = f"{self._preemption_note}, {note}"
         return Risk(
             code,
             effect.workload,
@@ -264,6 +264,10 @@ class _WorkloadRisks(Record, dict=True):
             note=note,
             weight=weight,
         )
+
+    @property
+    def _preemption_note(self) -> str:
+        return "preempted" if self.effect.evicted.min else "may be preempted"
 
     def _loss_risk(self) -> Risk:
         """Return the risk that the workload ends with fewer Ready pods than it had and wants."""
@@ -291,19 +295,20 @@ class _WorkloadRisks(Record, dict=True):
             if budgets_left_broken(self.world, effect.owner):
                 what = f"{what}, below its budget"
                 note = f"{stays} below its budget"
-        note = self._with_quorum(f"preempted, {note}" if is_preempted else note)
+        note = self._with_quorum(f"{self._preemption_note}, {note}" if is_preempted else note)
         return self._risk(RiskCode.LOSS, what, note, cause, is_certain=is_certain)
 
     def _downtime_risk(self) -> Risk:
         """Return the risk that the workload has no Ready pod for a time."""
         effect = self.effect
         time = self._describe_duration(effect.down_seconds)
+        is_certain = not effect.lowest.max
         risk = self._risk(
             RiskCode.OUTAGE,
             f"have no Ready pod {time}",
-            f"down {time}",
+            f"down {time}" if is_certain else f"may be down {time}",
             self._why_stopped,
-            is_certain=not effect.lowest.max,
+            is_certain=is_certain,
         )
         # Two outages only call for caution: that of a Job, which serves no requests, and that of a
         # single replica which the user restarts or stops on purpose.
@@ -320,8 +325,8 @@ class _WorkloadRisks(Record, dict=True):
         effect = self.effect
         time = self._describe_duration(effect.dip_seconds)
         what = f"be below its budget {time}, with {effect.lowest.min} of {effect.before} pods Ready"
-        note = self._with_quorum(f"below its budget {time}")
         is_certain = effect.lowest.min == effect.lowest.max
+        note = self._with_quorum(f"{'' if is_certain else 'may be '}below its budget {time}")
         return self._risk(RiskCode.OUTAGE, what, note, self._why_stopped, is_certain=is_certain)
 
     def _preemption_risk(self) -> Risk:
@@ -335,7 +340,7 @@ class _WorkloadRisks(Record, dict=True):
         return self._risk(
             RiskCode.PREEMPTION,
             f"lose {pods}{time}".removesuffix(","),
-            "preempted",
+            self._preemption_note,
             self._preemption_clause,
             is_certain=effect.evicted.min > 0,
         )

@@ -12,7 +12,7 @@ from typing import Final
 from kschedx.base.record import Record, replace
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.scheduling import PREEMPT_NEVER, PriorityClass
+from kschedx.model.api.scheduling import PREEMPT_NEVER, SYSTEM_PRIORITIES, PriorityClass
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.mutations.new_pod import recreated_pod
 from kschedx.model.cluster.ownership import (
@@ -74,7 +74,11 @@ class Priority(Record):
 
     def with_class(self, cluster: ClusterView) -> ClusterView:
         """Return the cluster with the PriorityClass added, unless it exists already."""
-        if self.priority_class:
+        # Every cluster has the system's classes, but the input may lack them.
+        if self.priority_class and (
+            self.priority_class not in SYSTEM_PRIORITIES
+            or cluster.snapshot.get(PriorityClass, self.priority_class)
+        ):
             return cluster
         metadata = ObjectMeta(name=self.class_name, uid=self.class_name)
         return cluster.with_objects([PriorityClass(metadata=metadata, value=self.priority)])
@@ -263,6 +267,10 @@ def higher_priorities(
     for value in sorted(running_priorities):
         is_outranked = evicts_below is not None and value < evicts_below
         if value < MAX_USER_PRIORITY and not is_outranked:
-            higher = priority_for(pod.pod, max(value + 1, pod.priority), cluster.snapshot)
+            higher = priority_for(pod.pod, value + 1, cluster.snapshot)
+            # A pod that only lacks the right to preempt may take a lower class that exists. A new
+            # class keeps the pod's priority.
+            if not higher.priority_class and value < pod.priority:
+                higher = priority_for(pod.pod, pod.priority, cluster.snapshot)
             evicts_below = higher.priority
             yield higher

@@ -190,7 +190,7 @@ def render_what_to_do(to_do: WhatToDo, *, level: int) -> Markup:
     else:
         body = Markup()
     left_out = (
-        tag("p", f"Not on the card: {sentence}", class_=f"quiet {_DETAIL_CLASS}")
+        tag("p", f"Shown only with the details: {sentence}", class_=f"quiet {_DETAIL_CLASS}")
         for sentence in to_do.omitted_fix_sentences()
     )
     return concatenate((body, *_warnings(to_do.fixes), *left_out))
