@@ -276,17 +276,16 @@ def goals_of(result: ChangeResult, *, wants_all: bool) -> Iterator[GoalSearch]:
     if is_drain_stuck or any(rollout.outcome.finding for rollout in result.rollouts):
         return
 
-    held = {r.worst.owner: r for r in result.rollouts if is_held_by_partition(r.stuck)}
+    held = [rollout for rollout in result.rollouts if is_held_by_partition(rollout.stuck)]
     for position, risk in enumerate(risks):
-        # It is no advice to let the change reach more pods if it has a worse risk, except for a
-        # gap that ends by itself, and that no earlier goal has a fix for.
-        if (
-            risk.code is RiskCode.HELD
-            and (held_rollout := held.get(risk.part))
-            and all(is_gap_of_held_workload(worse, risk) for worse in risks[:position])
-        ):
-            run = held_rollout.worst.scenario.whole(held_rollout.worst)
-            yield make_goal(risk, run, rollout=held_rollout.stuck)
+        for rollout in held:
+            is_its_hold = risk.code is RiskCode.HELD and risk.part == rollout.worst.owner
+            # It is no advice to let the change reach more pods if it has a worse risk, except for a
+            # gap that ends by itself, and that no earlier goal has a fix for.
+            worse_risks = risks[:position]
+            if is_its_hold and all(is_gap_of_held_workload(worse, risk) for worse in worse_risks):
+                run = rollout.worst.scenario.whole(rollout.worst)
+                yield make_goal(risk, run, rollout=rollout.stuck)
         # The outage of a webhook names no workload, but the goal finds the one that serves it.
         has_owner = risk.workload is not None or risk.code is RiskCode.OUTAGE
         # Other risks with an origin get their fixes from the origin's problem instead.
