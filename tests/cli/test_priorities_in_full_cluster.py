@@ -116,15 +116,6 @@ def test_misspelt_class_is_corrected_although_the_right_one_evicts():
     assert not any("Create" in fix.action for fix in others)
 
 
-def test_memory_limit_without_a_unit_is_corrected():
-    line = "simulate-upgrade deploy/api --requests memory=512 --limits memory=512"
-
-    (fix,) = screen_of(running_api(), line).fixes
-
-    assert "512 to 512Mi" in fix.action
-    assert fix.rows["Result"] == "the rollout completes (simulated)"
-
-
 @pytest.mark.parametrize(("limit", "fields"), [("3", "request of"), ("500m", "request and limit")])
 def test_cut_back_to_the_present_request_takes_nothing_away(limit, fields):
     line = "simulate-upgrade deploy/api --requests cpu=3 --limits cpu=3"

@@ -22,7 +22,6 @@ from typing import Any, Self
 from kschedx.base.record import Record, cached_property, field, replace
 from kschedx.base.words import join_few_names
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.attachments import AttachedElsewhere
@@ -354,7 +353,7 @@ class SimulatedRollout(Record, dict=True):
         """
         item = self.item
         dead_nodes = self.world.initial.dead_nodes
-        if not (dead_nodes and isinstance(item, DaemonSet)):
+        if not (dead_nodes and item.one_per_node):
             return []
         pods = [live for live in self.world.store.pods_of_workload(self.owner) if not live.terminal]
         updated = {live.key for live in self.controller.updated_pods(pods)}

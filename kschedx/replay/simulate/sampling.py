@@ -71,10 +71,7 @@ def sample_effects(
 
     is_out_of_work = extra_work_limit_in_allowance(_SHARE_IF_LARGE if is_large else _SHARE_OF_WORK)
     max_samples = _MAX_ORDERS_IF_LARGE - len(known) if is_large else _MAX_SAMPLES
-    # A rare order of several preemptions may hit a further pod. Look for it as long as the search
-    # for victims does, whose result `kschedx preempt` shows beside these effects.
-    has_several_preemptions = first.world.evictions.total() > 1
-    patience = chance.SAMPLES_WITHOUT_CHANGE if has_several_preemptions else _SAMPLES_WITHOUT_CHANGE
+    patience = _samples_to_settle(effects, first)
     samples_at_last_change = 0
     for number in range(max_samples):
         has_settled = number - samples_at_last_change >= patience
@@ -92,6 +89,18 @@ def sample_effects(
         if _serious_numbers(effects) != _serious_numbers(previous_effects):
             samples_at_last_change = number + 1
     return SampledEffects(effects, is_one_of_many=len(orders) == 1)
+
+
+def _samples_to_settle(effects: Effects, first: Result) -> int:
+    """Return after how many samples in a row without a change the search stops.
+
+    A rare order of several preemptions may take the remaining pods of a victim that stays short.
+    That is looked for as long as in the search for victims, so that `kschedx preempt` agrees.
+    """
+    may_lose_more = any(effect.is_harmed and effect.lowest.min for effect in effects)
+    if may_lose_more and first.world.evictions.total() > 1:
+        return chance.SAMPLES_WITHOUT_CHANGE
+    return _SAMPLES_WITHOUT_CHANGE
 
 
 def _serious_numbers(effects: Effects) -> set[object]:
