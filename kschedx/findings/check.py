@@ -46,6 +46,8 @@ from kschedx.findings.findings import Finding, FindingSearch, worse_than
 from kschedx.findings.finished_jobs import seconds_until_deleted
 from kschedx.findings.rules import NOT_CHECKED, finding_of, group_by_origin, is_error
 from kschedx.findings.unchecked_input import unchecked_input
+from kschedx.model.api.core import Service
+from kschedx.model.api.meta import Object
 from kschedx.model.cluster.clock import format_duration
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.files.field_path import ManifestField
@@ -412,7 +414,7 @@ def _hiding_findings(
     changed_objects = {
         ObjectName.of(item)
         for item in manifests.items
-        if item != base_objects.get(type(item), key_of(item))
+        if _has_changed(item, base_objects.get(type(item), key_of(item)))
     }
     hiding = []
     for finding in findings:
@@ -424,6 +426,14 @@ def _hiding_findings(
             continue
         hiding.append(finding)
     return hiding
+
+
+def _has_changed(new: Object, old: Object | None) -> bool:
+    """Return whether a manifest has changed in a way that can matter for a doubt about it."""
+    # A chart changes the labels of a Service with each version, but they do not affect its traffic.
+    if isinstance(new, Service) and isinstance(old, Service):
+        return new.spec != old.spec
+    return new != old
 
 
 def _errors_on_top_of_base(

@@ -8,13 +8,14 @@ know the Applications, and RenderError that Argo CD would fail too.
 
 Upstream: argoproj/argo-cd applicationset/generators (list.go, git.go, matrix.go) and
 applicationset/utils/utils.go.
-Differences: only these three generators, and only templates that do nothing but fill in parameters.
+Differences: only these three generators.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from itertools import chain, islice
 from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
@@ -25,21 +26,26 @@ from kschedx.model.repository.argo_cd import repository_at
 from kschedx.model.repository.builds import (
     Build,
     Item,
+    first_mapping,
     mapping_or_empty,
     merge_values,
     parse_documents,
+    strings_in,
 )
 from kschedx.model.repository.context import Context
 from kschedx.model.repository.downloads import Downloads
+from kschedx.model.repository.go_templates import (
+    ACTION,
+    Parameters,
+    evaluate,
+    unknown_parameter_error,
+)
 from kschedx.model.repository.plain_values import format_scalar, scalar_addresses, value_in
 from kschedx.model.repository.problems import OutOfReachError, RenderError
 from kschedx.model.repository.tree import ROOT, File, Tree, parent_folder
 from kschedx.model.snapshot.custom_resources import mappings_in_list, value_at
 from kschedx.model.snapshot.snapshot import Source
 
-Parameters = Mapping[str, Any]
-ACTION: Final = lazy_compile(r"(?s)(?:\s*\{\{-\s|\{\{)\s*(.*?)\s*(?:\s-\}\}\s*|\}\})")
-"""Matches an action of a template, such as {{ .path.basename }}. The group is its content."""
 _PARAMETER: Final = lazy_compile(r"""\$?((?:\.\w+)+)|index \$?((?:\.\w+)+|\.) (\d+|"[^"]*")""")
 """Matches the actions of a Go template that only look up a value: `.a.b` or `index .a "b"`."""
 _GENERATORS_IN_MATRIX: Final = 2
@@ -71,26 +77,35 @@ class ApplicationSet(Build, dict=True, kw_only=True):
 def builds_of_application_set(item: Item, source: Source, context: Context) -> list[Build]:
     """Return one build with the Applications of the set `item`. Raises NotRenderedError."""
     expansion = Expansion(item.spec, context)
-    applications: list[dict[str, Any]] = []
-    for generator in mappings_in_list(item.spec.get("generators")):
-        for parameters in expansion.parameters(generator):
-            template = mapping_or_empty(
-                expansion.fill_template(item.spec.get("template"), parameters)
-            )
-            metadata = mapping_or_empty(template.get("metadata"))
-            applications.append(
-                {
-                    "apiVersion": item.value.get("apiVersion"),
-                    "kind": "Application",
-                    # Argo CD always creates an Application in the namespace of its set.
-                    "metadata": metadata | {"namespace": item.name.namespace},
-                    "spec": template.get("spec"),
-                }
-            )
-            if len(applications) > _MAX_APPLICATIONS:
-                raise RenderError(f"it generates more than {_MAX_APPLICATIONS:,} Applications")
+    generators = mappings_in_list(item.spec.get("generators"))
+    generated = chain.from_iterable(map(expansion.parameters, generators))
+    parameter_sets = list(islice(generated, _MAX_APPLICATIONS + 1))
+    if len(parameter_sets) > _MAX_APPLICATIONS:
+        raise RenderError(f"it generates more than {_MAX_APPLICATIONS:,} Applications")
+    templates = [mapping_or_empty(item.spec.get("template")), text_at(item.spec, "templatePatch")]
+    applications = [
+        _application(item, template, patch)
+        for template, patch in expansion.fill_template(templates, parameter_sets)
+    ]
     files = expansion.files
     return [ApplicationSet(name=item.name, source=source, files=files, applications=applications)]
+
+
+def _application(owner: Item, template: dict[str, Any], patch: str) -> dict[str, Any]:
+    """Return the Application of the set `owner`, from its evaluated template and templatePatch."""
+    changes = first_mapping(File(patch.encode(errors="replace")), "its templatePatch")
+    if changes:
+        # Argo CD does not let the patch choose another project.
+        project = {"spec": {"project": value_at(template, "spec.project")}}
+        template = merge_values((template, changes, project))
+    return {
+        "apiVersion": owner.value.get("apiVersion"),
+        "kind": "Application",
+        # Argo CD always creates an Application in the namespace of its set.
+        "metadata": mapping_or_empty(template.get("metadata"))
+        | {"namespace": owner.name.namespace},
+        "spec": template.get("spec"),
+    }
 
 
 class Expansion:
@@ -101,6 +116,7 @@ class Expansion:
 
     def __init__(self, spec: Mapping[str, Any], context: Context) -> None:
         self._uses_go_template = bool(spec.get("goTemplate"))
+        self._is_strict = "missingkey=error" in strings_in(spec.get("goTemplateOptions"))
         self._context = context
         self.files: dict[str, File] = {}
         """The files from which git generators have read parameters so far, by path."""
@@ -134,7 +150,7 @@ class Expansion:
         first_generator, second_generator = children
         for first in self.parameters(first_generator):
             # The second generator may use the parameters of the first, as in its path.
-            filled_generator = self.fill_template(second_generator, first, keeps_unknown=True)
+            filled_generator = self._fill_in(second_generator, first, None)
             for second in self.parameters(filled_generator):
                 yield self._merge_parameters(first, second)
 
@@ -172,7 +188,9 @@ class Expansion:
             contents = self._read_parameter_file(path, file) if file else [{}]
             for content in contents:
                 parameters = {**self.as_parameters(content), **path_parameters}
-                values = self.fill_template(mapping_or_empty(settings.get("values")), parameters)
+                [values] = self.fill_template(
+                    mapping_or_empty(settings.get("values")), [parameters]
+                )
                 if values:
                     parameters.update(self.as_parameters({"values": values}))
                 yield parameters
@@ -204,34 +222,49 @@ class Expansion:
             **{f"{path_key}.{key}": name for key, name in names.items()},
         }
 
-    def fill_template(
-        self, value: Any, parameters: Parameters, *, keeps_unknown: bool = False
-    ) -> Any:
-        """Return a copy of the template `value` with the parameters in all its strings and keys.
+    def fill_template(self, template: Any, parameter_sets: Sequence[Parameters]) -> list[Any]:
+        """Return a copy of a template for each set of parameters, with its strings evaluated."""
+        texts = dict.fromkeys(filter(self._needs_evaluation, _texts_in(template)))
+        results = evaluate(list(texts), parameter_sets, is_strict=self._is_strict)
+        return [
+            self._fill_in(template, parameters, evaluated)
+            for parameters, evaluated in zip(parameter_sets, results, strict=True)
+        ]
 
-        An action that cannot be evaluated stays as it is. With goTemplate, such an action raises
-        OutOfReachError instead, unless `keeps_unknown` is true.
+    def _needs_evaluation(self, text: str) -> bool:
+        """Return whether a text is a Go template that does more than look up parameters."""
+        actions = (" ".join(action.split()) for action in ACTION.findall(text))
+        return self._uses_go_template and not all(map(_PARAMETER.fullmatch, actions))
+
+    def _fill_in(
+        self, template: Any, parameters: Parameters, evaluated: Mapping[str, str] | None
+    ) -> Any:
+        """Return a copy of a template with the parameters in all its strings and keys.
+
+        `evaluated` has the results of the texts that need more. An unknown action stays as it is.
+        With goTemplate, it raises OutOfReachError instead, unless `evaluated` is None.
         """
 
         def replacement_for(action: re.Match[str]) -> str:
             text = self.value_of(action[1], parameters)
-            if text is not None:
-                return text
-            if self._uses_go_template and not keeps_unknown:
-                excerpt = " ".join(action[1].split())[:60]
-                raise OutOfReachError(
-                    printable(f"its template {{{{ {excerpt} }}}} is not a known parameter")
-                )
-            return action[0]
+            if text is None and self._uses_go_template and evaluated is not None:
+                raise unknown_parameter_error(action[1])
+            return action[0] if text is None else text
 
         def fill(part: Any) -> Any:
             if isinstance(part, dict):
                 return {fill(key): fill(inner) for key, inner in part.items()}
             if isinstance(part, list):
                 return list(map(fill, part))
-            return ACTION.sub(replacement_for, part) if isinstance(part, str) else part
+            if not isinstance(part, str):
+                return part
+            return (
+                evaluated[part]
+                if evaluated and part in evaluated
+                else ACTION.sub(replacement_for, part)
+            )
 
-        return fill(value)
+        return fill(template)
 
     def value_of(self, action: str, parameters: Parameters) -> str | None:
         """Return the text that replaces an action, which is given without its braces.
@@ -250,6 +283,15 @@ class Expansion:
             value = value_in(parameters, tuple(address))
         is_plain_number = isinstance(value, int | float) and abs(value) <= _MAX_PLAIN_NUMBER
         return format_scalar(value) if is_plain_number or isinstance(value, str) else None
+
+
+def _texts_in(template: Any) -> Iterator[str]:
+    """Yield the strings and keys of nested values."""
+    if isinstance(template, str):
+        yield template
+    elif isinstance(template, dict | list):
+        for part in [*template, *template.values()] if isinstance(template, dict) else template:
+            yield from _texts_in(part)
 
 
 def _leaf_addresses(values: Parameters) -> Iterator[tuple[str | int, ...]]:

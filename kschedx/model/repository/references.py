@@ -20,12 +20,13 @@ from typing import Any, Final
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.path_patterns import matches
 from kschedx.model.ecosystem.custom_resources import text_at
-from kschedx.model.repository.application_sets import ACTION, Expansion, Parameters
+from kschedx.model.repository.application_sets import Expansion
 from kschedx.model.repository.builds import Item, mapping_or_empty, strings_in
 from kschedx.model.repository.charts import chart_folders, local_chart
 from kschedx.model.repository.context import BuildTools, Context
 from kschedx.model.repository.flux_sources import FLUX_SYSTEM_SOURCE
 from kschedx.model.repository.git import repository_name
+from kschedx.model.repository.go_templates import ACTION, Parameters
 from kschedx.model.repository.kustomize_collector import files_of_kustomization
 from kschedx.model.repository.problems import NotRenderedError
 from kschedx.model.repository.tree import ROOT, File, Tree, content_of, join_in_tree, parent_folder

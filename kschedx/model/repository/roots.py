@@ -164,7 +164,7 @@ class Root(Record):
         """Return the build that renders the root's chart with the user's `options`."""
         chart_yaml = first_mapping(tree.file(self.files[0]), self.files[0])
         chart_name = text_at(chart_yaml, "name")
-        release = options.release or re.sub(r"[^a-z0-9.]", "-", chart_name.lower())
+        release = options.release or re.sub(r"[^a-z0-9.]", "-", chart_name.lower()).strip("-.")
         # A file with an `origin` is in the repository, so it is read from this version.
         values = (tree.file(file.origin) if file.origin else file for file in options.values)
         return HelmBuild(

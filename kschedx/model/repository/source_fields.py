@@ -80,10 +80,10 @@ FIELDS: Final[Mapping[str, Fields]] = {
         + _below("sources", _ARGO_CD_SOURCE.without_effect),
     ),
     "ApplicationSet": Fields(
-        "goTemplate template"
+        "goTemplate goTemplateOptions template templatePatch"
         + _below("generators", _GENERATOR)
         + _below("generators.matrix.generators", _GENERATOR),
-        """applyNestedSelectors goTemplateOptions ignoreApplicationDifferences preservedFields
+        """applyNestedSelectors ignoreApplicationDifferences preservedFields
         strategy syncPolicy generators.git.requeueAfterSeconds
         generators.matrix.generators.git.requeueAfterSeconds""",
     ),

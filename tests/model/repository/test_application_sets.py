@@ -75,8 +75,17 @@ def test_the_applications_of_a_set(name):
         (LIST | {"selector": {"matchLabels": {"a": "b"}}}, {}, "generators.selector"),
         ({"matrix": {"generators": [LIST, {"clusters": {}}]}}, {}, "generators.clusters"),
         ({}, {}, "a generator is empty"),
-        (LIST, {"templatePatch": "spec: {}"}, "its field templatePatch is not read"),
-        (LIST, {"name": "{{ .name | upper }}"}, "{{ .name | upper }} is not a known parameter"),
+        (LIST, {"name": "{{ .name | slugify }}"}, "its template cannot be evaluated"),
+        (
+            LIST,
+            {"name": "{{ .name | lower }}-{{ .absent }}"},
+            "{{ .absent }} is not a known parameter",
+        ),
+        (
+            LIST,
+            {"name": '{{ default "a" .absent }}', "goTemplateOptions": ["missingkey=error"]},
+            "{{ .absent }} is not a known parameter",
+        ),
         (LIST, {"name": "{{ .absent }}"}, "{{ .absent }} is not a known parameter"),
     ],
 )
@@ -87,6 +96,40 @@ def test_what_is_not_expanded_is_named(generator, more, reason):
     ((rule, message),) = findings("argo", "plain")
 
     assert (rule, reason in message) == ("not-checked", True)
+
+
+@needs_programs
+@pytest.mark.parametrize(
+    ("name", "expected"),
+    [
+        ('{{ default "web" .absent }}', "web"),
+        ('{{ dig "team" "none" . }}-{{ .name | lower }}', "none-my_app"),
+        ("{{ .name | normalize }}", "my-app"),
+        (
+            '{{ if .absent }}{{ .absent }}{{ else }}{{ printf "normalize-%d" 1 }}{{ end }}',
+            "normalize-1",
+        ),
+    ],
+)
+def test_functions_of_a_go_template_are_evaluated(name, expected):
+    generator = {"list": {"elements": [{"name": "My_App"}]}}
+    text = application_set([generator], {"path": "apps/a"}, name, goTemplate=True)
+    write(APPS | {"argo/set.yaml": text})
+
+    assert parts("argo")[f"Application argocd/{expected}"] == "checked"
+
+
+@needs_programs
+def test_template_patch_changes_only_the_applications_that_it_selects():
+    generator = {"list": {"elements": [{"name": "one"}, {"name": "two", "namespace": "other"}]}}
+    change = "spec: {destination: {namespace: {{ .namespace }} }}"
+    patch = '{{ if hasKey . "namespace" }}' + change + "{{ end }}"
+    text = application_set(
+        [generator], {"path": "web"}, "{{ .name }}", goTemplate=True, templatePatch=patch
+    )
+    write({"argo/set.yaml": text, "web/web.yaml": deployment().replace("  namespace: prod\n", "")})
+
+    assert checked("argo", "--no-cluster") == ["other/web", "prod/web"]
 
 
 def test_what_is_not_checked_counts_for_its_destination():

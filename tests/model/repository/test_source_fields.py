@@ -16,7 +16,6 @@ NOT_CHECKED = {
     "ApplicationSet": [
         *(f"generators.{name}" for name in (*GENERATORS.split(), "matrix.template")),
         *(f"generators.matrix.generators.{name}" for name in (*GENERATORS.split(), "matrix")),
-        "templatePatch",
     ],
     "ArtifactGenerator": ["pathPattern"],
     "GitRepository": ["include", "recurseSubmodules"],

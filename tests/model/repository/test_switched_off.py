@@ -106,6 +106,15 @@ def test_change_that_is_rendered_or_deploys_nothing_is_ok(path, text):
     assert check(*SINCE).out.startswith("OK: ")
 
 
+def test_service_without_pods_is_no_news_if_only_its_labels_change():
+    service = "apiVersion: v1\nkind: Service\nmetadata: {name: dns, labels: {chart: before}}\n"
+    change(
+        "templates/service.yaml", service + "spec: {selector: {app: dns}, ports: [{port: 53}]}\n"
+    )
+
+    assert check(*SINCE).out.startswith("OK: ")
+
+
 def test_values_of_an_environment_called_test_are_still_reported():
     change("test/values.yaml", "name: before\n")
 
